@@ -16,6 +16,7 @@ export class FewAtATime {
   private max: number;
   private readonly share: ShareRule | undefined;
   private underWay = 0;
+  private waiting = 0;
   /** The owners that have work, in the order of their turns. */
   private readonly lines = new Map<object, Line>();
 
@@ -55,12 +56,12 @@ export class FewAtATime {
       this.underWay--;
       line.underWay--;
       this.forgetIdle(owner, line);
-      this.beginWaiting();
+      if (this.waiting > 0) this.beginWaiting();
     }
   }
 
   private admits(line: Line): boolean {
-    return !this.isBusy && this.share?.(line.underWay, this.underWay) !== false;
+    return this.underWay < this.max && this.share?.(line.underWay, this.underWay) !== false;
   }
 
   private takePlace(owner: object, line: Line): void {
@@ -80,6 +81,7 @@ export class FewAtATime {
       if (this.isBusy) return;
       if (line.waiting.length === 0 || !this.admits(line)) continue;
       this.takePlace(owner, line);
+      this.waiting--;
       line.waiting.shift()!();
     }
   }
@@ -93,11 +95,13 @@ export class FewAtATime {
       };
       const leave = (): void => {
         line.waiting.splice(line.waiting.indexOf(begin), 1);
+        this.waiting--;
         this.forgetIdle(owner, line);
         reject(signal?.reason);
       };
       signal?.addEventListener('abort', leave);
       line.waiting.push(begin);
+      this.waiting++;
       this.lines.set(owner, line);
     });
   }

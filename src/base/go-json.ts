@@ -39,7 +39,7 @@ const maxInt64 = 2 ** 63;
 export function encodeJson(value: unknown, newline: string, step: string): string | undefined {
   switch (typeof value) {
     case 'string':
-      return encodeString(value);
+      return notPlain.test(value) ? withGoEscapes(JSON.stringify(value)) : `"${value}"`;
     case 'number':
       if (value === maxInt64) return '9223372036854775807';
       return Number.isFinite(value) ? String(value) : 'null';
@@ -52,21 +52,27 @@ export function encodeJson(value: unknown, newline: string, step: string): strin
       if (Array.isArray(value)) return encodeArray(value, newline, step);
       if (value instanceof JsonText) return value.text;
       if (value instanceof JsonList) return encodeArray(value.items(), newline, step);
-      if (value instanceof Map) return encodeMap(value, newline, step);
-      return encodeMembers(value as Record<string, unknown>, newline, step);
+      if (!(value instanceof Map)) return encodeMembers(value, Object.keys(value), newline, step);
+      return encodeMembers(
+        Object.fromEntries(value),
+        Array.from(value.keys(), String).sort(),
+        newline,
+        step,
+      );
     default:
       return undefined;
   }
 }
 
 /** Whether JSON.stringify prints all of it as Go does, apart from the escapes. It is several times as fast, most of all in a new process. */
-function isOrdinary(value: unknown): boolean {
-  if (typeof value !== 'object')
-    return typeof value !== 'bigint' && typeof value !== 'function' && value !== maxInt64;
-  if (value === null) return true;
-  if (Array.isArray(value)) return value.every(isOrdinary);
-  if (Object.getPrototypeOf(value) !== Object.prototype) return false;
-  for (const key in value) if (!isOrdinary((value as Record<string, unknown>)[key])) return false;
+function isOrdinary(container: object): boolean {
+  const isArray = Array.isArray(container);
+  if (!isArray && Object.getPrototypeOf(container) !== Object.prototype) return false;
+  for (const value of isArray ? container : Object.values(container)) {
+    if (typeof value === 'bigint' || typeof value === 'function' || value === maxInt64)
+      return false;
+    if (typeof value === 'object' && value !== null && !isOrdinary(value)) return false;
+  }
   return true;
 }
 
@@ -84,41 +90,33 @@ function encodeArray(values: unknown[], newline: string, step: string): string {
   return text === '' ? '[]' : `[${text}${newline}]`;
 }
 
-function encodeMembers(members: Record<string, unknown>, newline: string, step: string): string {
+function encodeMembers(members: object, keys: string[], newline: string, step: string): string {
   const inner = newline === '' ? '' : newline + step;
   let text = '';
-  for (const key of Object.keys(members))
-    text = withMember(text, key, encodeJson(members[key], inner, step), inner);
-  return text === '' ? '{}' : `{${text}${newline}}`;
-}
-
-function encodeMap(map: Map<unknown, unknown>, newline: string, step: string): string {
-  const inner = newline === '' ? '' : newline + step;
-  const entries = [...map].map(([key, value]): [string, unknown] => [String(key), value]);
-  let text = '';
-  for (const [key, value] of entries.sort(([a], [b]) => (a < b ? -1 : 1)))
-    text = withMember(text, key, encodeJson(value, inner, step), inner);
+  for (const key of keys) {
+    const member = (members as Record<string, unknown>)[key];
+    const json = member === undefined ? member : encodeJson(member, inner, step);
+    if (json === undefined) continue;
+    const head =
+      (text === '' ? inner : `${text},${inner}`) + (knownKeys.texts.get(key) ?? encodeKey(key));
+    text = inner === '' ? head + json : `${head} ${json}`;
+  }
   return text === '' ? '{}' : `{${text}${newline}}`;
 }
 
 /** Documents have the same few hundred keys again and again. Those of users push them out now and then. */
 const knownKeys = { texts: new Map<string, string>(), countMax: 2048, lengthMax: 40 };
 
-function withMember(text: string, key: string, value: string | undefined, inner: string): string {
-  if (value === undefined) return text;
+function encodeKey(key: string): string {
   const { texts } = knownKeys;
-  let head = texts.get(key);
-  if (head === undefined) {
-    head = `${encodeString(key)}:`;
-    if (texts.size === knownKeys.countMax) texts.clear();
-    if (key.length <= knownKeys.lengthMax) texts.set(key, head);
-  }
-  const before = text === '' ? inner : `${text},${inner}`;
-  return inner === '' ? before + head + value : `${before}${head} ${value}`;
+  const text = `${encodeString(key)}:`;
+  if (texts.size === knownKeys.countMax) texts.clear();
+  if (key.length <= knownKeys.lengthMax) texts.set(key, text);
+  return text;
 }
 
 export function encodeString(text: string): string {
-  return notPlain.test(text) ? withGoEscapes(JSON.stringify(text)) : `"${text}"`;
+  return encodeJson(text, '', '')!;
 }
 
 function withGoEscapes(json: string): string {

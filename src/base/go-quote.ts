@@ -15,6 +15,7 @@ const short: Record<number, string> = {
 
 /** `%q` of bytes: printable UTF-8 stays, everything else is escaped as Go does. */
 export function goQuote(text: Uint8Array | string): string {
+  if (typeof text === 'string' && !/[^ !#-[\]-~]/.test(text)) return `"${text}"`;
   const bytes = typeof text === 'string' ? Buffer.from(text, 'utf8') : text;
   let out = '"';
   for (let i = 0; i < bytes.length;) {

@@ -108,13 +108,14 @@ export function decodeRequest(payload: Buffer, shape: GoShape, strict: boolean):
 export function decodeStrictly(payload: Buffer, shape: GoShape): GoStructValue {
   const value: GoStructValue = {};
   const bytes = payload.latin1Slice();
-  for (let at = 0; ;) {
+  for (let at = 0; at < bytes.length;) {
     const scanned = scanGoJsonValue(bytes, at);
     if (scanned === undefined) return value;
     if (typeof scanned === 'string') throw new GoDecodeError(scanned);
     decodeInto(value, bytes.slice(scanned.start, scanned.end), shape, true);
     at = scanned.end;
   }
+  return value;
 }
 
 /** As json.Unmarshal: unknown fields are nothing, and there is one value. */
@@ -168,8 +169,9 @@ class StructDecoder {
   }
 
   object(into: GoStructValue, raw: string, shape: GoShape, { path }: Place): void {
+    const { exact, folded } = indexOnce(shape);
     for (const [key, value] of members(raw)) {
-      const found = fieldOf(shape, key);
+      const found = exact.get(key) ?? folded.get(fold(key));
       if (found === undefined) {
         if (this.strict) this.problem ??= `json: unknown field ${goQuote(key)}`;
         continue;
@@ -300,11 +302,6 @@ function typeName(type: GoType, inList = false): string {
   return `${inList && type.pointer ? '*' : ''}server.${type.struct.name}`;
 }
 
-function fieldOf(shape: GoShape, key: string): GoShapeField | undefined {
-  const index = indexOnce(shape);
-  return index.exact.get(key) ?? index.folded.get(fold(key));
-}
-
 type FieldIndex = Record<'exact' | 'folded', ReadonlyMap<string, GoShapeField>>;
 
 const indexOnce = perOwner(indexOf);
@@ -338,28 +335,24 @@ function members(object: string): [string, string][] {
   return pairs;
 }
 
+/** A bracket, a number or a word, or a string. Of a string with escapes it is only the opening quote. */
+const token = /[[\]{}]|[\w.+-]+|"(?:[^"\\]*")?/g;
+
 /** The raw values inside brackets of valid JSON; of an object key, value, key, value… */
 function elements(container: string): string[] {
   const parts: string[] = [];
   let depth = 0;
-  let start = -1;
-  for (let at = 1; at < container.length; at++) {
-    const char = container[at]!;
-    if (depth === 0 && endsValue(char)) {
-      if (start >= 0) parts.push(container.slice(start, at));
-      start = -1;
-      continue;
-    }
-    if (start < 0) start = at;
-    if (char === '"') at = stringEnd(container, at);
-    else if (char === '{' || char === '[') depth++;
-    else if (char === '}' || char === ']') depth--;
+  let start = 0;
+  token.lastIndex = 1;
+  for (let match = token.exec(container); match !== null; match = token.exec(container)) {
+    const [text] = match;
+    if (depth === 0) start = match.index;
+    if (text === '"') token.lastIndex = stringEnd(container, match.index) + 1;
+    else if (text === '{' || text === '[') depth++;
+    else if (text === '}' || text === ']') depth--;
+    if (depth === 0) parts.push(container.slice(start, token.lastIndex));
   }
   return parts;
-}
-
-function endsValue(char: string): boolean {
-  return char === ',' || char === ':' || char === '}' || char === ']' || char <= ' ';
 }
 
 /** Where the string that opens at `at` closes. */

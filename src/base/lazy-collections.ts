@@ -1,14 +1,11 @@
-/** An empty Map or Set takes nearly 200 bytes. These take 32 until they get an entry, for objects of which there are thousands. */
+/** An empty Map or Set takes nearly 200 bytes. These take 40 until they get an entry, for objects of which there are thousands. */
 
 const noEntries = new Map<never, never>();
 const noItems = new Set<never>();
 
 export class LazyMap<Key, Value> {
   private map: Map<Key, Value> = noEntries;
-
-  get size(): number {
-    return this.map.size;
-  }
+  size = 0;
 
   has(key: Key): boolean {
     return this.map.has(key);
@@ -20,16 +17,19 @@ export class LazyMap<Key, Value> {
 
   set(key: Key, value: Value): void {
     if (this.map === noEntries) this.map = new Map();
-    this.map.set(key, value);
+    this.size = this.map.set(key, value).size;
   }
 
   delete(key: Key): boolean {
-    return this.map.delete(key);
+    if (!this.map.delete(key)) return false;
+    this.size--;
+    return true;
   }
 
   clear(): void {
     if (this.size > 0) this.map.clear();
     this.map = noEntries;
+    this.size = 0;
   }
 
   keys(): MapIterator<Key> {
@@ -47,10 +47,7 @@ export class LazyMap<Key, Value> {
 
 export class LazySet<Item> {
   private set: Set<Item> = noItems;
-
-  get size(): number {
-    return this.set.size;
-  }
+  size = 0;
 
   has(item: Item): boolean {
     return this.set.has(item);
@@ -58,16 +55,19 @@ export class LazySet<Item> {
 
   add(item: Item): void {
     if (this.set === noItems) this.set = new Set();
-    this.set.add(item);
+    this.size = this.set.add(item).size;
   }
 
   delete(item: Item): boolean {
-    return this.set.delete(item);
+    if (!this.set.delete(item)) return false;
+    this.size--;
+    return true;
   }
 
   clear(): void {
     if (this.size > 0) this.set.clear();
     this.set = noItems;
+    this.size = 0;
   }
 
   [Symbol.iterator](): SetIterator<Item> {

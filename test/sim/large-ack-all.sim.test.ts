@@ -1,7 +1,7 @@
 /** One acknowledgement that covers many messages of a stream that keeps only what is needed. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { StreamConsumers } from '../../src/jetstream/consumer/stream-consumers.ts';
+import { Audiences } from '../../src/jetstream/consumer/audiences.ts';
 import { ApiWorld } from '../../src/jetstream/test-support/api-world.ts';
 import { countCalls } from './count-calls.ts';
 
@@ -30,7 +30,7 @@ async function assertTenAreLeft(world: ApiWorld): Promise<void> {
 test('the messages are removed in pieces', (t) =>
   new ApiWorld().run(async (world) => {
     const ack = await deliverAll(world);
-    const removals = countCalls(t, world.platform.time, StreamConsumers, 'onRemoved');
+    const removals = countCalls(t, world.platform.time, Audiences, 'onRemoved');
     await world.request(ack, Buffer.from('+ACK'));
     await assertTenAreLeft(world);
     assert.ok(removals.most <= 2049, `${removals.most} in one turn`);

@@ -21,7 +21,7 @@ for (const storage of ['file', 'memory']) {
       await world.ask('STREAM.CREATE.S', { name: 'S', subjects: ['s.*'], storage });
       for (const n of numbers(100))
         await create(world, 'S', `c${n}`, { filter_subject: n % 2 === 0 ? '' : 's.*' });
-      const calls = ['onStored', 'onRemoved', 'onManyStored', 'onManyRemoved'].map((name) =>
+      const calls = ['onStored', 'onRemoved', 'onManyRemoved'].map((name) =>
         countCalls(t, world.platform.time, Consumer, name),
       );
       await Promise.all(numbers(500).map((n) => world.publish(`s.${n}`)));

@@ -38,7 +38,7 @@ export class ApiCall {
     this.js = js;
     this.asking = account;
     this.request = request;
-    this.tokens = request.subject.split('.').slice(2).map(utf8FromLatin1);
+    this.tokens = utf8FromLatin1(request.subject).split('.').slice(2);
   }
 
   /** Throws JSNotEnabledForAccount. */
@@ -94,8 +94,9 @@ export class ApiCall {
 
   /** Throws JSStreamNotFound. */
   stream(name: string): Stream {
-    const stream = this.account.streams.get(name);
-    const offline = this.account.offline.get(name);
+    const { account } = this;
+    const stream = account.streams.get(name);
+    const offline = account.offline.get(name);
     if (offline !== undefined) throw apiError('JSStreamOfflineReason', offline);
     if (stream === undefined || stream.closed) throw apiError('JSStreamNotFound');
     return stream;

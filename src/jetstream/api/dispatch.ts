@@ -15,7 +15,6 @@ import { countLeafNodes } from '../../connection/account-members.ts';
 import { pacedJobs } from '../../platform/paced-jobs.ts';
 import { noteWork } from '../../platform/stall-watch.ts';
 import { OffloadedReadError } from '../../store/stream-store.ts';
-import { matchesSubject } from '../../subject/match.ts';
 import { isValidLiteralSubject } from '../../subject/validate.ts';
 import { Advisories, advisoryTypes } from '../context/advisories.ts';
 import { requiresHigherApiLevel } from '../context/required-api-level.ts';
@@ -49,12 +48,19 @@ function describe({ subject, account }: ApiRequest): string {
   return `handling the request ${quoted} of the account ${goQuote(account.name)}`;
 }
 
+/** The subjects of handlers have only letters, underscores, dots and wildcards. */
+function groupOf(subject: string): string {
+  const tokens = subject.replaceAll('.', '\\.').replaceAll('*', '[^.]+');
+  return `(${tokens.replace('>', '[^.]+(?:\\.[^.]+)*')})`;
+}
+
 export class ApiDispatch {
   readonly pace: RequestPace;
   private readonly js: JetStream;
   private readonly catalog: Catalog;
-  private readonly literal = new Map<string, ApiHandler>();
-  private readonly patterns: { pattern: string; words: number; handler: ApiHandler }[] = [];
+  /** It has a group for each subject of the handlers, in the order of `handlers`. */
+  private readonly subjects: RegExp;
+  private readonly handlers: readonly ApiHandler[];
   private waitingChanges = 0;
   private readsUnderWay = 0;
   private lastChange = { line: '', atMs: 0 };
@@ -64,13 +70,9 @@ export class ApiDispatch {
     this.catalog = catalog;
     this.js = js;
     this.pace = new RequestPace(pacedJobs(js.host.scheduler), js.host.logger);
-    for (const handler of handlers) {
-      for (const subject of handler.subjects) {
-        if (this.literal.has(subject)) continue;
-        if (!/[*>]/.test(subject)) this.literal.set(subject, handler);
-        else this.patterns.push({ pattern: subject, words: subject.split('.').length, handler });
-      }
-    }
+    this.handlers = handlers.flatMap((handler) => handler.subjects.map(() => handler));
+    const groups = handlers.flatMap(({ subjects }) => subjects.map(groupOf));
+    this.subjects = new RegExp(`^(?:${groups.join('|')})$`);
   }
 
   process(request: ApiRequest): void {
@@ -103,9 +105,8 @@ export class ApiDispatch {
 
   /** `subject`: below `$JS.API.`. */
   find(subject: string): ApiHandler | undefined {
-    const literal = this.literal.get(subject);
-    if (literal !== undefined) return literal;
-    return this.patterns.find(({ pattern }) => matchesSubject(pattern, subject))?.handler;
+    const match = this.subjects.exec(subject);
+    return match === null ? undefined : this.handlers[match.indexOf(subject, 1) - 1];
   }
 
   private startRead({ life }: JsAccount, task: Task): void {
@@ -294,7 +295,7 @@ export class ApiDispatch {
     const { deliverer, systemAccount } = this.js.host;
     if (!isValidLiteralSubject(reply)) return;
     const where = client === undefined ? account : systemAccount;
-    deliverer.publish(where, reply, '', Buffer.from(json, 'utf8'), header);
+    deliverer.publish(where, reply, '', Buffer.from(json), header);
   }
 
   /** Nothing is counted in an account without JetStream. */

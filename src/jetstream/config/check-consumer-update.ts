@@ -1,5 +1,6 @@
 /** What may change of a consumer that is there; order and texts of nats-server. */
 
+import { goJson } from '../../base/go-json.ts';
 import { parseRfc3339 } from '../../base/rfc3339.ts';
 import type { ApiError } from '../errors/api-error.ts';
 import { apiError } from '../errors/error-table.ts';
@@ -66,17 +67,19 @@ function checkDeliverSubject(now: string, next: string, hasInterest: boolean): v
 
 /** Equal in all but what servers write into the metadata; times as they were written. */
 export function sameConsumerConfig(a: ConsumerConfig, b: ConsumerConfig): boolean {
-  return fingerprint(copyLevel(a, b)) === fingerprint(copyLevel(b, b));
+  return isIdentical(copyLevel(a, b), copyLevel(b, b));
+}
+
+/** Equal in their metadata too. */
+export function isIdentical(a: ConsumerConfig, b: ConsumerConfig): boolean {
+  const [one, other] = [consumerConfigOf(a), consumerConfigOf(b)];
+  for (const key of Object.keys(one) as (keyof ConsumerConfig)[]) {
+    if (one[key] !== other[key] && goJson(one[key]) !== goJson(other[key])) return false;
+  }
+  return true;
 }
 
 /** Whether a consumer that runs with this configuration has what is assigned to it. */
 export function followsAssigned(running: ConsumerConfig, assigned: ConsumerConfig): boolean {
   return sameConsumerConfig(reportedConfig(assigned), reportedConfig(running));
-}
-
-function fingerprint(config: ConsumerConfig): string {
-  return JSON.stringify(consumerConfigOf(config), (_key, value: unknown) => {
-    if (typeof value === 'bigint') return `${value}n`;
-    return value instanceof Map ? [...value].sort(([a], [b]) => (a < b ? -1 : 1)) : value;
-  });
 }

@@ -21,7 +21,7 @@ export function streamConfigOf(value: GoStructValue | Partial<StreamConfig>): St
   const given = value as Partial<StreamConfig>;
   return {
     name: given.name ?? '',
-    description: omitEmpty(given.description),
+    description: given.description || undefined,
     subjects: omitEmpty(given.subjects),
     retention: given.retention ?? 'limits',
     max_consumers: given.max_consumers ?? 0,
@@ -29,46 +29,46 @@ export function streamConfigOf(value: GoStructValue | Partial<StreamConfig>): St
     max_bytes: given.max_bytes ?? 0n,
     max_age: given.max_age ?? 0n,
     max_msgs_per_subject: given.max_msgs_per_subject ?? 0n,
-    max_msg_size: omitEmpty(given.max_msg_size),
+    max_msg_size: given.max_msg_size || undefined,
     discard: given.discard ?? 'old',
     storage: given.storage ?? 'file',
     num_replicas: given.num_replicas ?? 0,
-    no_ack: omitEmpty(given.no_ack),
-    duplicate_window: omitEmpty(given.duplicate_window),
+    no_ack: given.no_ack || undefined,
+    duplicate_window: given.duplicate_window || undefined,
     placement: given.placement && placementOf(given.placement),
     mirror: given.mirror && sourceOf(given.mirror),
     sources: omitEmpty(given.sources?.map((source) => source && sourceOf(source))),
     compression: given.compression ?? 'none',
-    first_seq: omitEmpty(given.first_seq),
+    first_seq: given.first_seq || undefined,
     subject_transform: given.subject_transform && transformOf(given.subject_transform),
     republish: given.republish && republishOf(given.republish),
     allow_direct: given.allow_direct ?? false,
     mirror_direct: given.mirror_direct ?? false,
-    discard_new_per_subject: omitEmpty(given.discard_new_per_subject),
+    discard_new_per_subject: given.discard_new_per_subject || undefined,
     sealed: given.sealed ?? false,
     deny_delete: given.deny_delete ?? false,
     deny_purge: given.deny_purge ?? false,
     allow_rollup_hdrs: given.allow_rollup_hdrs ?? false,
     consumer_limits: {
-      inactive_threshold: omitEmpty(given.consumer_limits?.inactive_threshold),
-      max_ack_pending: omitEmpty(given.consumer_limits?.max_ack_pending),
+      inactive_threshold: given.consumer_limits?.inactive_threshold || undefined,
+      max_ack_pending: given.consumer_limits?.max_ack_pending || undefined,
     },
     allow_msg_ttl: given.allow_msg_ttl ?? false,
-    subject_delete_marker_ttl: omitEmpty(given.subject_delete_marker_ttl),
-    allow_msg_counter: omitEmpty(given.allow_msg_counter),
-    allow_atomic: omitEmpty(given.allow_atomic),
-    allow_msg_schedules: omitEmpty(given.allow_msg_schedules),
+    subject_delete_marker_ttl: given.subject_delete_marker_ttl || undefined,
+    allow_msg_counter: given.allow_msg_counter || undefined,
+    allow_atomic: given.allow_atomic || undefined,
+    allow_msg_schedules: given.allow_msg_schedules || undefined,
     persist_mode: given.persist_mode === 'async' ? 'async' : undefined,
-    allow_batched: omitEmpty(given.allow_batched),
+    allow_batched: given.allow_batched || undefined,
     metadata: given.metadata && omitEmpty(new Map(given.metadata)),
   } satisfies EveryField<StreamConfig>;
 }
 
 function placementOf({ cluster, tags, preferred }: Placement): EveryField<Placement> {
   return {
-    cluster: omitEmpty(cluster),
+    cluster: cluster || undefined,
     tags: omitEmpty(tags),
-    preferred: omitEmpty(preferred),
+    preferred: preferred || undefined,
   };
 }
 
@@ -80,21 +80,21 @@ function transformOf({
 }
 
 function republishOf({ src, dest, headers_only }: Partial<RePublish>): EveryField<RePublish> {
-  return { src: omitEmpty(src), dest: dest ?? '', headers_only: omitEmpty(headers_only) };
+  return { src: src || undefined, dest: dest ?? '', headers_only: headers_only || undefined };
 }
 
 function sourceOf(given: Partial<StreamSource>): EveryField<StreamSource> {
   const { external, consumer } = given;
   return {
     name: given.name ?? '',
-    opt_start_seq: omitEmpty(given.opt_start_seq),
+    opt_start_seq: given.opt_start_seq || undefined,
     opt_start_time: given.opt_start_time,
-    filter_subject: omitEmpty(given.filter_subject),
+    filter_subject: given.filter_subject || undefined,
     subject_transforms: omitEmpty(given.subject_transforms?.map(transformOf)),
     external: external && { api: external.api ?? '', deliver: external.deliver ?? '' },
     consumer: consumer && {
-      name: omitEmpty(consumer.name),
-      deliver_subject: omitEmpty(consumer.deliver_subject),
+      name: consumer.name || undefined,
+      deliver_subject: consumer.deliver_subject || undefined,
     },
   };
 }
@@ -104,40 +104,40 @@ export function consumerConfigOf(value: GoStructValue | Partial<ConsumerConfig>)
   const given = value as Partial<ConsumerConfig>;
   const { priority_policy } = given;
   return {
-    durable_name: omitEmpty(given.durable_name),
-    name: omitEmpty(given.name),
-    description: omitEmpty(given.description),
+    durable_name: given.durable_name || undefined,
+    name: given.name || undefined,
+    description: given.description || undefined,
     deliver_policy: given.deliver_policy ?? 'all',
-    opt_start_seq: omitEmpty(given.opt_start_seq),
+    opt_start_seq: given.opt_start_seq || undefined,
     opt_start_time: given.opt_start_time,
     ack_policy: given.ack_policy ?? 'none',
-    ack_wait: omitEmpty(given.ack_wait),
-    max_deliver: omitEmpty(given.max_deliver),
+    ack_wait: given.ack_wait || undefined,
+    max_deliver: given.max_deliver || undefined,
     backoff: omitEmpty(given.backoff),
-    filter_subject: omitEmpty(given.filter_subject),
+    filter_subject: given.filter_subject || undefined,
     filter_subjects: omitEmpty(given.filter_subjects),
     replay_policy: given.replay_policy ?? 'instant',
-    rate_limit_bps: omitEmpty(given.rate_limit_bps),
-    sample_freq: omitEmpty(given.sample_freq),
-    max_waiting: omitEmpty(given.max_waiting),
-    max_ack_pending: omitEmpty(given.max_ack_pending),
-    flow_control: omitEmpty(given.flow_control),
-    headers_only: omitEmpty(given.headers_only),
-    max_batch: omitEmpty(given.max_batch),
-    max_expires: omitEmpty(given.max_expires),
-    max_bytes: omitEmpty(given.max_bytes),
-    deliver_subject: omitEmpty(given.deliver_subject),
-    deliver_group: omitEmpty(given.deliver_group),
-    idle_heartbeat: omitEmpty(given.idle_heartbeat),
-    inactive_threshold: omitEmpty(given.inactive_threshold),
+    rate_limit_bps: given.rate_limit_bps || undefined,
+    sample_freq: given.sample_freq || undefined,
+    max_waiting: given.max_waiting || undefined,
+    max_ack_pending: given.max_ack_pending || undefined,
+    flow_control: given.flow_control || undefined,
+    headers_only: given.headers_only || undefined,
+    max_batch: given.max_batch || undefined,
+    max_expires: given.max_expires || undefined,
+    max_bytes: given.max_bytes || undefined,
+    deliver_subject: given.deliver_subject || undefined,
+    deliver_group: given.deliver_group || undefined,
+    idle_heartbeat: given.idle_heartbeat || undefined,
+    inactive_threshold: given.inactive_threshold || undefined,
     num_replicas: given.num_replicas ?? 0,
-    mem_storage: omitEmpty(given.mem_storage),
-    direct: omitEmpty(given.direct),
-    sourcing: omitEmpty(given.sourcing),
+    mem_storage: given.mem_storage || undefined,
+    direct: given.direct || undefined,
+    sourcing: given.sourcing || undefined,
     metadata: given.metadata && omitEmpty(new Map(given.metadata)),
     pause_until: given.pause_until,
     priority_groups: omitEmpty(given.priority_groups),
     priority_policy: priority_policy === 'none' ? undefined : priority_policy,
-    priority_timeout: omitEmpty(given.priority_timeout),
+    priority_timeout: given.priority_timeout || undefined,
   } satisfies EveryField<ConsumerConfig>;
 }

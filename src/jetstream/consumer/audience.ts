@@ -1,44 +1,16 @@
 /**
  * Hot: the consumers of a stream that have the same filters. They hear of the same messages.
  *
- * Thousands of messages times thousands of consumers would hold up the event loop. So while the store applies a commit, a large
- * audience only collects the sequences, and each consumer hears of them all in one call before any other code runs.
+ * While the store applies a commit, an audience only collects the sequences. Each consumer hears of them all in one call, before
+ * any other code runs.
  */
 
 import type { Subscription } from '../../subject/subscription.ts';
 import type { Consumer } from './consumer.ts';
 
-/** Up to so many consumers always hear of each message by itself. */
-const fewConsumers = 8;
-
-/** The audiences of a stream that have collected something. */
-export class Collecting {
-  /** The store is applying changes, and will say when it has finished. */
-  isOn = false;
-  private audiences: Audience[] = [];
-
-  add(audience: Audience): void {
-    this.audiences.push(audience);
-  }
-
-  notifyAll(): void {
-    const { audiences } = this;
-    if (audiences.length === 0) return;
-    this.audiences = [];
-    for (const audience of audiences) audience.notify();
-  }
-}
-
-interface Collected {
-  readonly stored: number[];
-  readonly removed: Removals[];
-}
-
-interface Removals {
-  readonly quietly: boolean;
-  readonly byLimits: boolean;
-  readonly sequences: number[];
-}
+/** Why a message is gone. `quiet`: it was purged or acknowledged. `limits`: those of the whole stream took it. */
+export const losses = { quiet: 0, limits: 1, other: 2 } as const;
+export type Loss = (typeof losses)[keyof typeof losses];
 
 export class Audience {
   readonly filters: readonly string[];
@@ -47,39 +19,43 @@ export class Audience {
   readonly subs: Subscription[] = [];
   /** Consumers that are being made and will join it. */
   expected = 0;
-  private readonly collecting: Collecting;
-  private collected: Collected | undefined = undefined;
+  /** The audiences of the stream that have collected something. */
+  private readonly due: Audience[];
+  private stored: number[] | undefined = undefined;
+  /** By their `Loss`. */
+  private removed: (number[] | undefined)[] | undefined = undefined;
+  private areRemovedInOrder = true;
   /** The index finds an audience once for each of its filters that matches. */
   private readonly mayRepeat: boolean;
   private lastStored = 0;
   private lastRemoved = 0;
 
-  constructor(filters: readonly string[], collecting: Collecting) {
+  constructor(filters: readonly string[], due: Audience[]) {
     this.filters = filters;
-    this.collecting = collecting;
+    this.due = due;
     this.mayRepeat = filters.length > 1;
   }
 
   onStored(sequence: number): void {
     if (this.mayRepeat && sequence === this.lastStored) return;
     this.lastStored = sequence;
-    const { consumers } = this;
-    if (consumers.length > fewConsumers && this.collecting.isOn) {
-      this.collect().stored.push(sequence);
-      return;
-    }
-    for (let i = 0; i < consumers.length; i++) consumers[i]!.onStored(sequence);
+    if ((this.stored ?? this.removed) === undefined) this.due.push(this);
+    if (this.stored === undefined) this.stored = [sequence];
+    else this.stored.push(sequence);
   }
 
-  onRemoved(sequence: number, quietly: boolean, byLimits: boolean): void {
+  /** Outside of a commit, as in a purge, nothing says when the last removal has come. Then the consumers hear of each at once. */
+  onRemoved(sequence: number, loss: Loss, isInCommit: boolean): void {
     if (this.mayRepeat && sequence === this.lastRemoved) return;
+    if (this.removed !== undefined && sequence < this.lastRemoved) this.areRemovedInOrder = false;
     this.lastRemoved = sequence;
-    const { consumers } = this;
-    if (consumers.length > fewConsumers && this.collecting.isOn) {
-      this.removalsOf(quietly, byLimits).push(sequence);
+    if (isInCommit) {
+      if ((this.stored ?? this.removed) === undefined) this.due.push(this);
+      ((this.removed ??= [])[loss] ??= []).push(sequence);
       return;
     }
-    for (let i = 0; i < consumers.length; i++) consumers[i]!.onRemoved(sequence, quietly, byLimits);
+    for (const consumer of this.consumers)
+      consumer.onRemoved(sequence, loss === losses.quiet, loss === losses.limits);
   }
 
   /** Does one of them still need the message? */
@@ -88,34 +64,19 @@ export class Audience {
     return false;
   }
 
-  private collect(): Collected {
-    if (this.collected === undefined) {
-      this.collected = { stored: [], removed: [] };
-      this.collecting.add(this);
-    }
-    return this.collected;
-  }
-
-  private removalsOf(quietly: boolean, byLimits: boolean): number[] {
-    const { removed } = this.collect();
-    for (const kind of removed) {
-      if (kind.quietly === quietly && kind.byLimits === byLimits) return kind.sequences;
-    }
-    const sequences: number[] = [];
-    removed.push({ quietly, byLimits, sequences });
-    return sequences;
-  }
-
   /** Passes on what was collected. A message is stored before it is removed, so this order is right for each of them. */
   notify(): void {
-    const { collected, consumers } = this;
-    if (collected === undefined) return;
-    this.collected = undefined;
-    const { stored, removed } = collected;
-    if (stored.length > 0) for (const consumer of consumers) consumer.onManyStored(stored);
-    for (const { quietly, byLimits, sequences } of removed) {
-      sequences.sort((a, b) => a - b);
-      for (const consumer of consumers) consumer.onManyRemoved(sequences, quietly, byLimits);
+    const { consumers, stored, removed, areRemovedInOrder } = this;
+    this.stored = undefined;
+    this.removed = undefined;
+    this.areRemovedInOrder = true;
+    if (stored !== undefined) for (const consumer of consumers) consumer.onStored(stored);
+    for (let loss = 0; loss < (removed?.length ?? 0); loss++) {
+      const gone = removed![loss];
+      if (gone === undefined) continue;
+      const sequences = areRemovedInOrder ? gone : [...new Float64Array(gone).sort()];
+      for (const consumer of consumers)
+        consumer.onManyRemoved(sequences, loss === losses.quiet, loss === losses.limits);
     }
   }
 }

@@ -36,13 +36,13 @@ export interface CommitLog {
   /** Sends a status, behind the messages that wait to be committed. */
   sendStatus(to: string, header: Buffer): void;
   /** A pull request begins or ends to wait. */
-  onWaiting(reply: string, by: 1 | -1): void;
+  onWaiting?(reply: string, by: 1 | -1): void;
   /** A client has sent this pull request. */
-  onRequest?(request: WaitingRequest): void;
+  readonly onRequest: ((request: WaitingRequest) => void) | undefined;
   /** The leader has nothing more to do for now. */
-  onIdle(): void;
+  onIdle?(): void;
   /** The filters or `max_deliver` may be others from now on. */
-  onSettings(): void;
+  onSettings?(): void;
 }
 
 /** Where messages leave; see `StoredDelivery`. */

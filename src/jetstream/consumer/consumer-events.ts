@@ -5,8 +5,8 @@
 
 import { omitEmpty } from '../../base/omit-empty.ts';
 import { rfc3339, zeroTimeText } from '../../base/rfc3339.ts';
-import { wireSubject } from '../../subject/tokens.ts';
 import type { ConsumerContext } from './consumer-context.ts';
+import { oldNames } from './leader/subject-names.ts';
 
 type ConsumerView = Pick<
   ConsumerContext,
@@ -69,7 +69,7 @@ export class ConsumerEvents {
   }
 
   acknowledged(of: Delivered, ackMs: number): void {
-    const subject = `$JS.EVENT.METRIC.CONSUMER.ACK.${this.suffix()}`;
+    const subject = `$JS.EVENT.METRIC.CONSUMER.ACK.${oldNames(this.consumer)}`;
     this.publish(subject, 'io.nats.jetstream.metric.v1.consumer_ack', () => ({
       ...this.names(),
       consumer_seq: of.delivery,
@@ -110,12 +110,8 @@ export class ConsumerEvents {
     return this.consumer.account.js.domain;
   }
 
-  private suffix(): string {
-    return `${wireSubject(this.consumer.stream.name)}.${wireSubject(this.consumer.name)}`;
-  }
-
   private notify(kind: string, type: string, build: () => object, withDomain = false): void {
-    const subject = `${advisory}.${kind}.${this.suffix()}`;
+    const subject = `${advisory}.${kind}.${oldNames(this.consumer)}`;
     this.publish(subject, advisoryType + type, build, withDomain);
   }
 

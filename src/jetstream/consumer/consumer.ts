@@ -53,8 +53,7 @@ export interface ConsumerParts {
   readonly consumers: {
     /** The stream accepts messages. Nothing is delivered before that. */
     readonly started: boolean;
-    /** The total number of messages ever removed. */
-    readonly removals: number;
+    readonly audiences: { readonly removals: number };
     /** Called when the consumer's filters have changed. */
     refile(consumer: Consumer): void;
     onUnused(consumer: Consumer): void;
@@ -74,6 +73,7 @@ export class Consumer implements ConsumerContext {
   /** Set if it may be a watch or an ordered consumer. */
   readonly ordered: OrderedClient | undefined;
   readonly committed: DeliveryState;
+  state: DeliveryState;
   readonly skipList = new SkipList();
   firstValues: FirstValues | undefined = undefined;
   readonly marks = new InfoMarks();
@@ -100,13 +100,14 @@ export class Consumer implements ConsumerContext {
     this.store = parts.store;
     this.keeper = parts.keeper;
     this.committed = new DeliveryState(parts.config.ack_policy);
+    this.state = this.committed;
     this.retention = parts.retention;
     this.consumers = parts.consumers;
-    this.count = new PendingCount(this, parts.consumers);
+    this.count = new PendingCount(this, parts.consumers.audiences);
     this.events = new ConsumerEvents(this);
-    this.localLog = new LocalCommitLog(this);
     const isWatch = parts.stream.config.retention === 'limits' && mayBeOrdered(this.config);
     this.ordered = isWatch ? new OrderedClient(this) : undefined;
+    this.localLog = new LocalCommitLog(this);
     if (!this.isAssigned) this.lead();
   }
 
@@ -146,14 +147,11 @@ export class Consumer implements ConsumerContext {
     return this.ownLeader?.isServing === true;
   }
 
-  get state(): DeliveryState {
-    return this.ownLeader === undefined ? this.committed : this.ownLeader.log.state;
-  }
-
   /**
    * Makes this server the leader. Changes are committed through this log, or without one through the consumer's own store.
    */
   lead(log: CommitLog = this.localLog): ConsumerLeader {
+    this.state = log.state;
     if (this.ownLeader !== undefined) this.ownLeader.setLog(log);
     else this.ownLeader = new ConsumerLeader(this, log);
     if (this.closed) this.ownLeader.end(false);
@@ -224,13 +222,13 @@ export class Consumer implements ConsumerContext {
 
   // ---- what the stream tells ----
 
-  /** Hot. A message that matches was stored. */
-  onStored(sequence: number): void {
-    this.count.onStored(sequence);
+  /** Hot. These messages, which match and ascend, were stored. */
+  onStored(sequences: readonly number[]): void {
+    this.count.onStored(sequences);
     this.notifyStored();
   }
 
-  /** Hot. A message that matches is gone; `quietly`: purged, not lost. `byLimits`: those of the whole stream. */
+  /** A message that matches is gone; `quietly`: purged, not lost. `byLimits`: those of the whole stream. */
   onRemoved(sequence: number, quietly: boolean, byLimits = false): void {
     const isToCome = this.skipList.isToCome(sequence, this.state.nextSequence);
     if (isToCome) this.count.onRemoved(1);
@@ -238,19 +236,12 @@ export class Consumer implements ConsumerContext {
     this.ownLeader?.onRemoved(sequence, quietly);
   }
 
-  /** The same as `onStored` for each of the sequences, which ascend. */
-  onManyStored(sequences: readonly number[]): void {
-    this.count.onManyStored(sequences);
-    this.notifyStored();
-  }
-
-  /** The same as `onRemoved` for each of the sequences, which ascend. Those that were never delivered are only counted. */
+  /** Hot. The same as `onRemoved` for each of the sequences, which ascend. Those that were never delivered are only counted. */
   onManyRemoved(sequences: readonly number[], quietly: boolean, byLimits: boolean): void {
     const { skipList, state } = this;
     const known = state.knownAmong(sequences);
-    const toCome =
-      skipList.countToCome(sequences, state.nextSequence) -
-      skipList.countToCome(known, state.nextSequence);
+    let toCome = skipList.countToCome(sequences, state.nextSequence);
+    if (known.length > 0) toCome -= skipList.countToCome(known, state.nextSequence);
     if (toCome > 0) this.count.onRemoved(toCome);
     if (byLimits && toCome > 0) this.noteMissed(toCome);
     for (const sequence of known) this.onRemoved(sequence, quietly, byLimits);

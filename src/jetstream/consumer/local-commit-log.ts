@@ -21,21 +21,30 @@ const noPayload = Buffer.alloc(0);
 const stamp: Nanos = { hi: 0, lo: 0 };
 /** The note of a delivery costs about as much as writing this many entries of the state. */
 const entriesPerNote = 16;
+/** Even an empty state replaces a file, which costs more than this many notes. */
+const notesPerState = 64;
 
 export class LocalCommitLog implements CommitLog {
   readonly state: DeliveryState;
   readonly outlet: Outlet;
   readonly isFull = false;
+  readonly onRequest: CommitLog['onRequest'] = undefined;
   private readonly consumer: ConsumerView;
   /** Where a reset leads to that is not durable yet. */
   private afterReset: DeliveryState | undefined = undefined;
-  /** How many more deliveries get a note, so that the next `commit` need not write the whole state. */
-  private notesLeft = 0;
+  /** How many more deliveries get a note, so that the next `commit` need not write the whole state. -1: one has got none. */
+  private notesLeft = -1;
 
   constructor(consumer: ConsumerView) {
     this.consumer = consumer;
     this.state = consumer.committed;
     this.outlet = consumer.account.delivery;
+    const { ordered, keeper } = consumer;
+    if ((ordered ?? keeper) === undefined) return;
+    this.onRequest = (request) => {
+      ordered?.onRequest(request);
+      keeper?.onRequest(request);
+    };
   }
 
   /** What the consumer's store is to write. */
@@ -50,9 +59,15 @@ export class LocalCommitLog implements CommitLog {
   }
 
   ack(sequence: number, reply: string): void {
-    this.state.ack(sequence);
-    if (reply === '' && !this.consumer.retention.active) this.consumer.changed();
-    else this.commit('ack', sequence, reply);
+    const wasPending = this.state.ack(sequence);
+    const { retention, store } = this.consumer;
+    if (reply !== '' || retention.active) {
+      this.commit('ack', sequence, reply);
+      return;
+    }
+    // Clients wait for the last of several acknowledgements. Its commit covers the others, by their notes or by the whole state.
+    if (wasPending && this.notesLeft >= 0) store?.note(this.deltaOf('ack', sequence));
+    this.consumer.changed();
   }
 
   ackAll(sequence: number, delivery: number, reply: string): void {
@@ -82,7 +97,7 @@ export class LocalCommitLog implements CommitLog {
       store.commit(this.deltaOf(kind, sequence), respond);
       this.allowNotes();
     }
-    if (retention.active) retention.onAcked(sequence);
+    retention.onAcked(sequence);
   }
 
   private deltaOf(
@@ -107,13 +122,14 @@ export class LocalCommitLog implements CommitLog {
 
   /** One commit suggests that another will follow. Deliveries get notes for it, as long as these cost less than the state. */
   private allowNotes(): void {
-    const { pending, redeliveries } = this.state;
-    this.notesLeft = Math.floor((pending.count + redeliveries.size) / entriesPerNote);
+    const { pending, redeliveries, policy } = this.state;
+    // With the other policies, a commit needs no earlier delivery.
+    const least = policy === 'explicit' ? notesPerState : 0;
+    this.notesLeft = least + Math.floor((pending.count + redeliveries.size) / entriesPerNote);
   }
 
   onNumbered(sequence: number, deliveries: number, timeMs: number): void {
-    if (this.notesLeft === 0) return;
-    this.notesLeft--;
+    if (this.notesLeft < 0 || --this.notesLeft < 0) return;
     this.consumer.store?.note(this.deltaOf('delivered', sequence, deliveries, timeMs));
   }
 
@@ -175,17 +191,4 @@ export class LocalCommitLog implements CommitLog {
   sendStatus(to: string, header: Buffer): void {
     this.consumer.account.publish(to, noPayload, header);
   }
-
-  onRequest(request: WaitingRequest): void {
-    this.consumer.ordered?.onRequest(request);
-    this.consumer.keeper?.onRequest(request);
-  }
-
-  // No other server has to know of these.
-
-  onWaiting(): void {}
-
-  onIdle(): void {}
-
-  onSettings(): void {}
 }

@@ -46,7 +46,7 @@ export class PendingCount {
   /** What the running count builds on. */
   private basis: KnownCount | undefined = undefined;
 
-  /** `stream.removals`: how many messages were removed, ever. */
+  /** `stream.removals`: a count of removed messages that never falls. */
   constructor(consumer: ConsumerView, stream: { readonly removals: number }) {
     this.stream = stream;
     this.consumer = consumer;
@@ -66,15 +66,7 @@ export class PendingCount {
   }
 
   /** As in nats-server what comes before a start in the future is counted, until a look at the end of the stream. */
-  onStored(sequence: number): void {
-    if (sequence > this.through) this.value++;
-    this.lastStored = sequence;
-    if (this.running.length === 0) return;
-    for (const run of this.running) if (sequence > run.until) run.later++;
-  }
-
-  /** The sequences ascend. */
-  onManyStored(sequences: readonly number[]): void {
+  onStored(sequences: readonly number[]): void {
     this.value += sequences.length - firstAtLeast(sequences, this.through + 1);
     this.lastStored = sequences.at(-1) ?? this.lastStored;
     for (const run of this.running)

@@ -79,8 +79,8 @@ export class PendingSweeps {
   private readonly cluster: ConsumerCluster | undefined;
   private readonly sweep: Sweep;
   private readonly due = new DueMessages();
-  /** Removals that may not be on disk yet. */
-  private readonly unsure = new DueMessages();
+  /** Removals that wait for a commit, and so may not be on disk yet. */
+  readonly unsure = new DueMessages();
   /** The pause after a failure. */
   private retry: Timer | undefined = undefined;
   private isRunning = false;
@@ -121,11 +121,6 @@ export class PendingSweeps {
     if (cluster === undefined || cluster.knowsAll(stream)) return false;
     this.due.add('unwanted', stream.store.tailSequence + 1);
     return true;
-  }
-
-  /** The removal of this message waits for a commit. */
-  onStaged(kind: SweepKind, sequence: number): void {
-    this.unsure.add(kind, sequence);
   }
 
   onCommitted(): void {

@@ -7,6 +7,8 @@
 import { setNanosFromBigInt } from '../../base/nanos.ts';
 import { turnsOfAccount } from '../../platform/work-turns.ts';
 import { StoredMsg } from '../../store/stored-msg.ts';
+import { everything, type MatchCount } from '../../store/stream-store.ts';
+import { isSubsetMatch } from '../../subject/match.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
 import type { StreamContext } from '../stream/stream-context.ts';
 import type { ConsumerCluster } from './consumer-cluster.ts';
@@ -98,7 +100,7 @@ export class Retention {
   }
 
   private remove(kind: SweepKind, sequence: number): void {
-    this.sweeps.onStaged(kind, sequence);
+    this.sweeps.unsure.add(kind, sequence);
     this.stream.store.stageRemove(sequence, 'ack');
   }
 
@@ -117,7 +119,7 @@ export class Retention {
 
   /**
    * Removes what nobody needs among the messages from `from` that match the filters. For what changes at
-   * once: a consumer that goes, other filters, a restart.
+   * once: a consumer that goes, other filters, a restart. A long sweep asks, less and less often, whether all the rest is a backlog.
    */
   private async sweep(
     kind: SweepKind,
@@ -127,9 +129,15 @@ export class Retention {
   ): Promise<void> {
     const msg = new StoredMsg();
     let sequence = from;
+    let askAt = sliceMax;
     for (let looked = 1; sequence <= through && !this.stream.closed; looked++) {
       const { store, replica } = this.stream;
       if (!this.active || !this.sweeps.allows(kind, sequence)) return;
+      if (looked > askAt) {
+        askAt *= 4;
+        if (await this.isBacklog(sequence, filters)) return;
+        continue;
+      }
       const read = store.readNext(sequence, filters, msg);
       if (read === 'cold') await store.warmNext(sequence, filters);
       else if (read !== 'ok') return;
@@ -144,6 +152,27 @@ export class Retention {
       if (replica !== undefined) await store.settled();
       await this.yield();
     }
+  }
+
+  /** Whether every message from this sequence on that matches the filters is for a consumer that has not come so far. */
+  private async isBacklog(from: number, filters: readonly string[]): Promise<boolean> {
+    const behind = [...this.consumers.all].filter(({ committed }) => committed.needsAllFrom(from));
+    const awaited = [...new Set(behind.flatMap(({ settings }) => settings.filters))];
+    if (awaited.length === 0) return false;
+    if (awaited.includes('>')) return true;
+    const isAwaited = (filter: string): boolean =>
+      awaited.some((one) => isSubsetMatch(filter, one));
+    if (filters.length <= sliceMax && filters.every(isAwaited)) return true;
+    // Their filters may still match all that the stream has. What is removed between the counts can only lower the second one.
+    const all = await this.count(from, everything);
+    const theirs = await this.count(from, awaited);
+    return theirs.total - (theirs.through - all.through) >= all.total;
+  }
+
+  private count(from: number, filters: readonly string[]): Promise<MatchCount> {
+    return new Promise((resolve, reject) => {
+      this.stream.store.numPending(from, filters, false, resolve).catch(reject);
+    });
   }
 
   private yield(): Promise<void> {

@@ -1,6 +1,6 @@
 /**
- * Hot: the consumers of a stream. Passes on what the stream stores and removes to those whose filters
- * match (audiences.ts).
+ * The consumers of a stream: creates, changes and deletes them. What the stream stores and removes reaches them through
+ * audiences.ts.
  *
  * A consumer stands among the others as soon as it is being made, so that no message escapes its count; it
  * delivers once it is complete.
@@ -22,7 +22,7 @@ import type { PurgeRequest, RemovalReason } from '../../store/stream-store.ts';
 import { isSubsetMatch } from '../../subject/match.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
 import { definitionJson } from '../config/consumer-definition.ts';
-import { settingsOf } from '../config/consumer-settings.ts';
+import { filtersOf } from '../config/consumer-settings.ts';
 import type { StreamContext, StreamPart } from '../stream/stream-context.ts';
 import type { Audience } from './audience.ts';
 import { Audiences } from './audiences.ts';
@@ -30,12 +30,7 @@ import { Consumer } from './consumer.ts';
 import type { ConsumerCluster, ReaderKeeper } from './consumer-cluster.ts';
 import { abstainWhileLacking } from './consumer-cluster.ts';
 import { deleteUnused } from './delete-consumer.ts';
-import {
-  type EarlierValues,
-  FirstValues,
-  needsFirstValues,
-  type OverwriteListener,
-} from './first-values.ts';
+import { type EarlierValues, FirstValues, needsFirstValues } from './first-values.ts';
 import { FrontCuts } from './front-cuts.ts';
 import { deliveryTurns } from './leader/delivery-turns.ts';
 import { PurgeNotices } from './purge-notices.ts';
@@ -77,7 +72,7 @@ export class StreamConsumers implements StreamPart {
   private readonly byName = new Map<string, Consumer>();
   /** Every consumer, those of mirrors and sources and those being made included. */
   readonly all = new Set<Consumer>();
-  private readonly audiences: Audiences;
+  readonly audiences: Audiences;
   /** Consumers whose files are being made. */
   private readonly making = new Map<string, ConsumerConfig>();
   /** Those whose files are being removed. */
@@ -86,20 +81,16 @@ export class StreamConsumers implements StreamPart {
   /** All consumers share them. */
   private storeParts: ConsumerStoreParts | undefined;
   private readonly cuts = new FrontCuts();
-  /** The lists of keys that are under way, here or on another replica. */
-  readonly lists = new Set<OverwriteListener>();
   private readonly purgeNotices: PurgeNotices;
   /** Why consumers that are on disk do nothing, by name; see recover-consumers.ts. */
   readonly offline = new Map<string, string>();
-  /** The total number of messages ever removed. */
-  removals = 0;
   /** The stream accepts messages. Nothing is delivered before that. */
   started = false;
 
   constructor(stream: StreamContext, cluster?: ConsumerCluster) {
     this.cluster = cluster;
     this.stream = stream;
-    this.audiences = new Audiences(stream.host.scheduler, stream.host.random.below(2 ** 32));
+    this.audiences = new Audiences(stream);
     this.retention = new Retention(stream, this, cluster);
     this.purgeNotices = new PurgeNotices(stream);
   }
@@ -118,8 +109,8 @@ export class StreamConsumers implements StreamPart {
 
   /** Called when the stream's store was replaced, or messages were added or removed without notifications. */
   onStoreChanged(): void {
-    this.removals++;
-    for (const list of this.lists) list.end();
+    this.audiences.removals++;
+    for (const list of this.audiences.lists) list.end();
     this.retention.sweeps.ask('acked');
     for (const consumer of this.all) abstainWhileLacking(consumer);
     this.recount();
@@ -194,21 +185,17 @@ export class StreamConsumers implements StreamPart {
     if (this.byName.has(name) || this.making.has(name)) throw new Error(`consumer ${name} exists`);
     const createdNs = options.createdNs ?? this.stream.host.clock.nowNs();
     this.making.set(name, config);
-    const audience = this.audiences.expect(settingsOf(config).filters);
+    const audience = this.audiences.expect(filtersOf(config));
     try {
       await this.ending.get(name);
-      const filling = this.fill(audience);
-      if (filling !== undefined) await filling;
+      if (audience.subs.length < audience.filters.length)
+        await inTurns(turnsOfAccount(this.stream.account), this.audiences.fill(audience));
       const store = options.store ?? (await this.openStore(config, name, createdNs, options));
       return await this.createWith(store, { config, name, createdNs }, options);
     } finally {
       this.making.delete(name);
       this.audiences.release(audience);
     }
-  }
-
-  private fill(audience: Audience): void | Promise<void> {
-    return inTurns(turnsOfAccount(this.stream.account), this.audiences.fill(audience));
   }
 
   private async createWith(
@@ -312,12 +299,12 @@ export class StreamConsumers implements StreamPart {
   /** For a consumer that is being created. */
   keepValues(consumer: Consumer, earlier?: EarlierValues): FirstValues {
     const onEnd = (): void => {
-      this.lists.delete(values);
+      this.audiences.removeList(values);
       consumer.firstValues = undefined;
       consumer.keeper?.onChanged();
     };
     const values: FirstValues = new FirstValues(consumer, onEnd, earlier);
-    this.lists.add(values);
+    this.audiences.addList(values);
     consumer.firstValues = values;
     return values;
   }
@@ -428,31 +415,9 @@ export class StreamConsumers implements StreamPart {
 
   // ---- StreamPart ----
 
-  onStored(sequence: number, subject: string): void {
-    this.audiences.onStored(sequence, subject);
-  }
-
-  onRemoved(sequence: number, subject: string, _size: number, reason: RemovalReason): void {
-    this.removals++;
-    if (this.lists.size > 0 && reason === 'limit')
-      for (const list of this.lists) list.onOverwritten(sequence, subject);
-    if (this.all.size === 0) return;
-    const quietly = reason === 'purge' || reason === 'rollup' || reason === 'ack';
-    this.audiences.onRemoved(sequence, subject, quietly, this.isByLimits(reason, subject));
-  }
-
-  /** A subject that is still full has a newer message in the place of the removed one, so that is no loss. */
-  private isByLimits(reason: RemovalReason, subject: string): boolean {
-    if (reason !== 'limit') return reason === 'age';
-    const { config, store } = this.stream;
-    if (config.max_msgs_per_subject <= 0n) return true;
-    const limitsAll = config.discard === 'old' && (config.max_msgs > 0n || config.max_bytes > 0n);
-    return limitsAll && store.countOf(subject) < config.max_msgs_per_subject;
-  }
-
   /** As in StoreListener. */
   onCut(through: number, reason: RemovalReason): void {
-    this.removals++;
+    this.audiences.removals++;
     for (const consumer of this.all)
       this.cuts.follow(
         consumer,
@@ -462,17 +427,11 @@ export class StreamConsumers implements StreamPart {
       );
   }
 
-  onApplying(isApplying: boolean): void {
-    const { collecting } = this.audiences;
-    collecting.isOn = isApplying;
-    if (!isApplying) collecting.notifyAll();
-  }
-
   /** Nothing through this sequence is left; `afterPurge` moves the consumers over it. */
   onAllPurged(through: number): void {
-    this.removals++;
-    this.audiences.collecting.notifyAll();
-    for (const list of this.lists) list.end();
+    this.audiences.removals++;
+    this.audiences.notifyAll();
+    for (const list of this.audiences.lists) list.end();
     for (const consumer of this.all) {
       consumer.count.onRemoved(0);
       consumer.count.nothingUpTo(through);
@@ -507,7 +466,7 @@ export class StreamConsumers implements StreamPart {
     if (this.stream.closed) return;
     const { firstSequence, lastSequence } = this.stream.store.state();
     if (filter === '') {
-      for (const list of this.lists) list.abandon();
+      for (const list of this.audiences.lists) list.abandon();
       for (const consumer of this.all) consumer.leader?.onPurged(firstSequence);
       return;
     }

@@ -35,10 +35,13 @@ export class AccountLife {
   /** Called when its streams are known. */
   readonly list: () => void;
   private readonly settle: () => void;
+  private readonly onSettled: (() => void) | undefined;
   private waiting = 0;
   private waitingBytes = 0;
 
-  constructor(pace: Pace) {
+  /** `onSettled` is called once, in the moment when the account stops coming. */
+  constructor(pace: Pace, onSettled?: () => void) {
+    this.onSettled = onSettled;
     this.changes = new ChangeQueue(pace);
     ({ promise: this.settled, resolve: this.settle } = Promise.withResolvers());
     ({ promise: this.listed, resolve: this.list } = Promise.withResolvers());
@@ -67,6 +70,7 @@ export class AccountLife {
       if (this.state !== 'coming') return;
       begin();
       this.state = 'open';
+      this.onSettled?.();
       this.changes.open();
       this.settle();
     });
@@ -106,6 +110,7 @@ export class AccountLife {
 
   /** From now on nothing begins. `stop` ends by hand what does not end by itself. Resolves when nothing is under way. */
   async close(stop: () => Promise<void>): Promise<void> {
+    if (this.isComing) this.onSettled?.();
     this.state = 'closed';
     this.settle();
     this.changes.flush();

@@ -5,7 +5,6 @@
 import { Buffer } from 'node:buffer';
 import type { Account } from '../../account/account.ts';
 import { goJson } from '../../base/go-json.ts';
-import { InternalClient } from '../../deliver/internal-client.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import type { JetStreamContext } from './jetstream-context.ts';
 
@@ -23,24 +22,25 @@ export const advisoryTypes = {
 
 export class Advisories {
   private readonly js: JetStreamContext;
-  private readonly client: InternalClient;
+  private readonly account: Account;
 
   constructor(js: JetStreamContext, account: Account) {
     this.js = js;
-    this.client = new InternalClient(js.host.deliverer, account);
+    this.account = account;
   }
 
   /** `members` stand behind type, id and timestamp; the domain comes last. */
   publish(subject: string, type: string, members: () => object): void {
     const wire = wireSubject(subject);
-    if (!this.client.hasInterest(wire) && !this.js.host.deliverer.isTapped) return;
+    const { deliverer } = this.js.host;
+    if (!this.account.sublist.hasInterest(wire) && !deliverer.isTapped) return;
     const { domain } = this.js;
     const event = {
       ...this.js.typed(type),
       ...members(),
       domain: domain === '' ? undefined : domain,
     };
-    this.client.publish(wire, Buffer.from(goJson(event), 'utf8'));
+    deliverer.publish(this.account, wire, '', Buffer.from(goJson(event)), undefined);
   }
 
   stream(event: 'CREATED' | 'UPDATED' | 'DELETED', stream: string): void {

@@ -15,9 +15,6 @@ const sharedMax = 96;
 
 /** Changes with this key run beside each other. For all others it is like `key`. No name has an asterisk. */
 export const sharedKey = (key: string): string => `${key}*`;
-const isShared = (key: string): boolean => key.endsWith('*');
-const plainKey = (key: string): string => (isShared(key) ? key.slice(0, -1) : key);
-const streamOf = (key: string): string => plainKey(key).split(' ', 1)[0]!;
 
 type Work = () => Promise<void>;
 
@@ -25,7 +22,11 @@ type Work = () => Promise<void>;
 export type Pace = (begin: () => void) => void;
 
 interface Change {
+  /** Without the mark of `sharedKey`. */
   readonly key: string | undefined;
+  readonly isShared: boolean;
+  /** The first part of the key. */
+  readonly stream: string | undefined;
   readonly work: Work;
   readonly mayDrop: boolean;
 }
@@ -66,9 +67,11 @@ export class ChangeQueue {
   }
 
   /** `work` never rejects. `mayDrop`: nobody hears of it when there is too much. */
-  enqueue(key: string | undefined, work: Work, mayDrop = false): void {
+  enqueue(given: string | undefined, work: Work, mayDrop = false): void {
+    const isShared = given?.endsWith('*') === true;
+    const key = isShared ? given.slice(0, -1) : given;
     this.passed = true;
-    this.waiting.push({ key, work, mayDrop });
+    this.waiting.push({ key, isShared, stream: key?.split(' ', 1)[0], work, mayDrop });
     this.next();
   }
 
@@ -117,10 +120,10 @@ export class ChangeQueue {
   private next(): void {
     while (this.waiting.length > 0 && this.hasRoomFor(this.waiting[0]!)) {
       const change = this.waiting.shift()!;
-      const { key } = change;
-      const lane = key === undefined ? undefined : this.lanes.get(streamOf(key));
+      const { stream } = change;
+      const lane = stream === undefined ? undefined : this.lanes.get(stream);
       if (lane !== undefined) lane.push(change);
-      else if (key !== undefined && this.meets(key)) this.lanes.set(streamOf(key), [change]);
+      else if (stream !== undefined && this.meets(change)) this.lanes.set(stream, [change]);
       else this.begin(change);
     }
   }
@@ -128,7 +131,7 @@ export class ChangeQueue {
   /** A stream has a lane only while one of its changes is under way. Call this when one has ended. */
   private nextOf(stream: string): void {
     const lane = this.lanes.get(stream) ?? [];
-    while (lane.length > 0 && this.hasRoomFor(lane[0]!) && !this.meets(lane[0]!.key!)) {
+    while (lane.length > 0 && this.hasRoomFor(lane[0]!) && !this.meets(lane[0]!)) {
       if (lane.length === 1) this.lanes.delete(stream);
       this.begin(lane.shift()!);
     }
@@ -139,13 +142,13 @@ export class ChangeQueue {
     return this.underWay.size < (key === undefined ? 1 : togetherMax);
   }
 
-  private meets(key: string): boolean {
-    const own = plainKey(key);
+  private meets({ key, isShared, stream }: Change): boolean {
     let sharing = 0;
-    for (const change of this.underWay) {
-      if (change.key === key && isShared(key) && ++sharing < sharedMax) continue;
-      const other = plainKey(change.key!);
-      if (other === own || other.startsWith(`${own} `) || own.startsWith(`${other} `)) return true;
+    for (const other of this.underWay) {
+      if (other.stream !== stream) continue;
+      if (other.key === key && isShared && other.isShared && ++sharing < sharedMax) continue;
+      if (other.key === key || other.key!.startsWith(`${key} `) || key!.startsWith(`${other.key} `))
+        return true;
     }
     return false;
   }
@@ -161,7 +164,7 @@ export class ChangeQueue {
     if (change.key === undefined) this.alone = false;
     else {
       this.underWay.delete(change);
-      this.nextOf(streamOf(change.key));
+      this.nextOf(change.stream!);
     }
     this.next();
     for (const resolve of this.onIdle.splice(0)) resolve();

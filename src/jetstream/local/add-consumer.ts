@@ -13,7 +13,11 @@ import {
   type Neighbour,
 } from '../config/check-consumer-capacity.ts';
 import { checkConsumerConfig } from '../config/check-consumer-config.ts';
-import { checkConsumerUpdate, sameConsumerConfig } from '../config/check-consumer-update.ts';
+import {
+  checkConsumerUpdate,
+  isIdentical,
+  sameConsumerConfig,
+} from '../config/check-consumer-update.ts';
 import { checkDeadLetterTarget } from '../config/check-feature-keys.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
 import { setConsumerDefaults } from '../config/consumer-defaults.ts';
@@ -127,7 +131,9 @@ export async function addConsumer(stream: Stream, request: ConsumerRequest): Pro
   });
   const consumer = consumers.get(config.durable_name ?? config.name ?? '');
   if (consumer === undefined) return makeConsumer(stream, config, request.restored);
-  await updateConsumer(stream, consumer, config);
+  // Applications repeat the creation each time they start.
+  if (consumer.closed || !isIdentical(config, consumer.config))
+    await updateConsumer(stream, consumer, config);
   if (config.sourcing) await consumer.reset(0n);
   return consumer;
 }

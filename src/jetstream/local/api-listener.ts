@@ -33,21 +33,17 @@ const elsewhere = /^\$JS\.API\.(?:CONSUMER\.MSG\.NEXT|CONSUMER\.RESET|DIRECT\.GE
 /** Nobody hears that there is no such consumer. */
 const resetPrefix = `${apiPrefix}CONSUMER.RESET.`;
 
-export interface ApiTarget {
-  process(request: ApiRequest): void;
-  /** Its streams and consumers do not listen yet: what is for them is taken for them. */
-  isComing(account: Account): boolean;
-}
-
 export class ApiListener {
+  /** The accounts whose streams and consumers do not listen yet. What is for these is taken for them. */
+  readonly coming = new Set<Account>();
   private readonly deliverer: Deliverer;
-  private readonly target: ApiTarget;
+  private readonly process: (request: ApiRequest) => void;
   private readonly clients = new Map<Account, InternalClient>();
   private closed = false;
 
-  constructor(deliverer: Deliverer, target: ApiTarget) {
+  constructor(deliverer: Deliverer, process: (request: ApiRequest) => void) {
     this.deliverer = deliverer;
-    this.target = target;
+    this.process = process;
   }
 
   /** Listens in these accounts and in no other. */
@@ -75,7 +71,7 @@ export class ApiListener {
     client.subscribeSink(`${apiPrefix}>`, (from, msg) => {
       const subject = msg.subject();
       // Those have listeners of their own; without one the requester is to hear that nobody is there.
-      if (!isSystem && elsewhere.test(subject) && !this.target.isComing(account)) {
+      if (!isSystem && elsewhere.test(subject) && !this.coming.has(account)) {
         return subject.startsWith(resetPrefix);
       }
       const header = msg.header();
@@ -87,7 +83,7 @@ export class ApiListener {
         header: header && Buffer.from(header),
         payload: Buffer.from(msg.payload()),
       };
-      this.deliverer.afterwards(() => this.target.process(request));
+      this.deliverer.afterwards(() => this.process(request));
       return true;
     });
   }

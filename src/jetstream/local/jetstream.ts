@@ -155,10 +155,7 @@ export class JetStream implements JetStreamContext {
     this.memoryCapacity = new MemoryCapacity(parts.memoryLimit ?? 0, () => this.memoryOfStreams());
     this.syncsAlways = parts.syncsAlways ?? true;
     this.ids = new Nuid(host.random);
-    this.listener = new ApiListener(host.deliverer, {
-      process: (request) => this.processRequest(request),
-      isComing: (account) => this.of(account)?.life.isComing === true,
-    });
+    this.listener = new ApiListener(host.deliverer, (request) => this.processRequest(request));
     const sweeper = new CacheSweeper({
       blocks: this.cache,
       objects: this.offloadCache,
@@ -206,7 +203,9 @@ export class JetStream implements JetStreamContext {
     const known = this.accounts.get(account.name);
     if (known !== undefined) return known;
     if (this.closing) throw new Error('JetStream is being closed');
-    const added = new JsAccount(this, account);
+    const { coming } = this.listener;
+    const added = new JsAccount(this, account, () => coming.delete(account));
+    coming.add(account);
     this.accounts.set(account.name, added);
     this.cluster?.onAccountChange(account.name);
     return added;

@@ -71,13 +71,15 @@ export class JsAccount implements AccountContext {
   apiTotal = 0;
   apiErrors = 0;
 
-  constructor(js: JetStream, account: Account) {
+  /** `onSettled` is that of its `AccountLife`. */
+  constructor(js: JetStream, account: Account, onSettled?: () => void) {
     this.js = js;
     this.host = js.host;
     this.account = account;
     this.reservations = new Reservations(js.reserved);
     this.streams = new StreamTable(this.reservations);
-    this.life = new AccountLife((begin) => pacedJobs(js.host.scheduler).run(account.name, begin));
+    const jobs = pacedJobs(js.host.scheduler);
+    this.life = new AccountLife((begin) => jobs.run(account.name, begin), onSettled);
     this.delays = new Waits(js.host.timers);
     this.client = new InternalClient(js.host.deliverer, account, true);
     this.delivery = new StoredDelivery(js.host.deliverer, account);

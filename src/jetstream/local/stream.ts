@@ -3,9 +3,9 @@
  * loop that the stream lives on.
  *
  * What happens to a message: ingest.ts takes it from the publisher in the middle of its delivery, checks
- * it and stages it in the store. When the commit is durable the store applies it and tells the stream
- * (`onStored`), which passes it on: to ingest (acknowledgement, duplicates, republish) and to the consumers
- * (pending counts, delivery). Nothing is told before it is durable.
+ * it and stages it in the store. When the commit is durable the store applies it and tells the stream. Only the
+ * parts that ask for it hear of each message (consumer/audiences.ts). All hear of the end of the commit, after which
+ * acknowledgements and deliveries go out. Nothing is told before it is durable.
  *
  * Its parts see it as a StreamContext, and hang on it as StreamParts. They are told in the order in
  * which they were added: ingest first, consumers, then mirrors, sources and direct get.
@@ -72,7 +72,10 @@ export class Stream implements StreamContext, StoreListener {
   backups = 0;
   /** It was given a first sequence, so it does not report 0 as its first sequence while it is empty. */
   beginsGiven: boolean;
-  private readonly parts: StreamPart[] = [];
+  /** Both are replaced instead of changed, because a part may come or go while they are told. */
+  private parts: readonly StreamPart[] = [];
+  /** The parts that hear of each message. */
+  private followers: readonly StreamPart[] = [];
   /** Bytes that the account counts for this stream. */
   countedBytes = 0;
   private countedLocalBytes = 0;
@@ -139,13 +142,14 @@ export class Stream implements StreamContext, StoreListener {
   }
 
   add<Part extends StreamPart>(part: Part): Part {
-    this.parts.push(part);
+    this.parts = [...this.parts, part];
+    if (part.onStored || part.onRemoved) this.followers = [...this.followers, part];
     return part;
   }
 
   remove(part: StreamPart): void {
-    const at = this.parts.indexOf(part);
-    if (at >= 0) this.parts.splice(at, 1);
+    this.parts = without(this.parts, part);
+    this.followers = without(this.followers, part);
   }
 
   /** The new configuration is durable and the store follows it. */
@@ -259,15 +263,15 @@ export class Stream implements StreamContext, StoreListener {
   // ---- StoreListener ----
 
   onStored(sequence: number, subject: string, size: number): void {
-    for (const part of this.parts) part.onStored?.(sequence, subject, size);
+    for (const part of this.followers) part.onStored?.(sequence, subject, size);
   }
 
   onRemoved(sequence: number, subject: string, size: number, reason: RemovalReason): void {
-    for (const part of this.parts) part.onRemoved?.(sequence, subject, size, reason);
+    for (const part of this.followers) part.onRemoved?.(sequence, subject, size, reason);
   }
 
   onApplying(isApplying: boolean): void {
-    for (const part of this.parts) part.onApplying?.(isApplying);
+    for (const part of this.followers) part.onApplying?.(isApplying);
   }
 
   /** A purge of everything: all messages through this sequence are gone at once. */
@@ -363,6 +367,11 @@ export class Stream implements StreamContext, StoreListener {
 }
 
 const damageMax = 100;
+
+function without(parts: readonly StreamPart[], part: StreamPart): readonly StreamPart[] {
+  const at = parts.indexOf(part);
+  return at < 0 ? parts : parts.toSpliced(at, 1);
+}
 
 /** Extracts the part of a configuration that the store needs. */
 export function storeConfigOf(config: StreamConfig): StoreConfig {

@@ -6,7 +6,6 @@
 import { millisOf } from '../../base/nanos.ts';
 import type { ConsumerDelta } from '../consumer-store.ts';
 import { ByteReader } from '../format/byte-reader.ts';
-import { ByteWriter } from '../format/byte-writer.ts';
 import { type ConsumerState, untouchedConsumer } from '../format/consumer-state.ts';
 import { StoreFormatError } from '../format/format-error.ts';
 
@@ -105,17 +104,24 @@ export function sortPending(state: ConsumerState): void {
   state.pending = new Map(entries);
 }
 
+const deltaBytesMax = 1 + 3 * 8 + 8;
+
+/** Hot. Each is its kind, three numbers as uvarints, and the halves of its time. */
 export function encodeDeltas(deltas: readonly ConsumerDelta[]): Buffer {
-  const to = new ByteWriter(Math.min(4096, 24 * deltas.length));
-  for (const delta of deltas) {
-    to.u8(kinds.indexOf(delta.kind));
-    to.uvarint(delta.streamSequence);
-    to.uvarint(delta.consumerSequence);
-    to.uvarint(delta.deliveries);
-    to.u32(delta.timeHi);
-    to.u32(delta.timeLo);
+  const bytes = Buffer.allocUnsafe(deltaBytesMax * deltas.length);
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  let at = 0;
+  for (const { kind, streamSequence, consumerSequence, deliveries, timeHi, timeLo } of deltas) {
+    bytes[at++] = kinds.indexOf(kind);
+    for (let rest of [streamSequence, consumerSequence, deliveries]) {
+      for (; rest >= 0x80; rest = Math.floor(rest / 0x80)) bytes[at++] = (rest % 0x80) | 0x80;
+      bytes[at++] = rest;
+    }
+    view.setUint32(at, timeHi, true);
+    view.setUint32(at + 4, timeLo, true);
+    at += 8;
   }
-  return to.finish();
+  return bytes.subarray(0, at);
 }
 
 /** Throws StoreFormatError. */

@@ -126,18 +126,20 @@ class ConsumerFiles {
     const { disk, committer } = parts;
     let isSynced = true;
     await committer.remove([path], async () => {
-      const isThere = (await disk.stat(directory)) !== undefined;
-      if (isThere) await removeIfThere(disk, `${directory}/${storeNames.meta}`);
+      await removeIfThere(disk, `${directory}/${storeNames.meta}`);
       onGone?.();
-      if (isThere) await disk.syncDirectory(directory).catch(() => (isSynced = false));
+      await disk.syncDirectory(directory).catch(() => (isSynced = false));
     });
     // A journal that has not recorded the removal would write the definition again, as long as its directory is there.
     const isDurable = isSynced && committer.error === undefined;
-    if ((await disk.stat(directory)) === undefined) return;
+    let isRemoved = false;
     try {
       await removeTree(disk, directory);
+      isRemoved = true;
       if (!isDurable) await disk.syncDirectory(dirname(directory));
     } catch (error) {
+      const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT' && !isRemoved;
+      if (isMissing && (await disk.stat(directory)) === undefined) return;
       if (!isSynced) committer.syncLater?.(path);
       committer.syncLater?.(dirname(path));
       throw error;
@@ -321,15 +323,13 @@ export class FileConsumerStore implements ConsumerStore, CommitParticipant {
       return;
     }
     this.note(delta);
-    this.waiting.push(done);
-    this.enlist();
+    if (this.waiting.push(done) === 1) this.enlist();
   }
 
   note(delta: ConsumerDelta): void {
     if (this.closed) return;
-    this.deltas.push(delta);
+    if (this.deltas.push(delta) === 1) this.markDirty();
     if (!this.isKnown(delta)) this.wantsState = true;
-    this.markDirty();
   }
 
   /** Whether the state in the journal, with the notes after it, can take the change. */

@@ -35,7 +35,7 @@ type ConsumerView = Pick<
 >;
 type LeaderView = Pick<
   LeaderContext,
-  'log' | 'isServing' | 'features' | 'ackWait' | 'life' | 'signal' | 'onPull'
+  'log' | 'isServing' | 'turns' | 'features' | 'ackWait' | 'life' | 'signal' | 'onPull'
 >;
 
 const noPayload = Buffer.alloc(0);
@@ -58,7 +58,7 @@ export class AckInbox {
     const { policy } = consumer.state;
     if (policy === 'none' || policy === 'flow_control') return;
     const { account } = consumer;
-    const take = (_from: Connection | null, msg: InboundMsg): boolean => this.take(msg);
+    const take = this.take.bind(this);
     this.subs.push(
       account.client.subscribeSink(`$JS.ACK.${oldNames(consumer)}.*.*.*.*.*`, take),
       account.client.subscribeSink(`$JS.ACK.${newNames(consumer)}.*.*.*.*.>`, take),
@@ -69,7 +69,7 @@ export class AckInbox {
     for (const sub of this.subs.splice(0)) this.consumer.account.client.unsubscribe(sub);
   }
 
-  private take(msg: InboundMsg): boolean {
+  private take(_from: Connection | null, msg: InboundMsg): boolean {
     const { consumer, subject } = this;
     if (consumer.closed || consumer.stream.closed) return true;
     this.leader.life.onActivity();
@@ -87,7 +87,7 @@ export class AckInbox {
         break;
       }
       case ackVerbs.nak:
-        this.nak(msg.buffer.latin1Slice(start + 4, msg.end - 2));
+        this.nak(msg.buffer, msg.buffer.latin1Slice(start + 4, msg.end - 2));
         this.respond(known, msg);
         break;
       case ackVerbs.progress:
@@ -139,14 +139,15 @@ export class AckInbox {
     const { sequence } = subject;
     if (sequence === 0) return false;
     if (sequence >= state.nextSequence && !consumer.settings.flowControl) return false;
-    if (this.isHeld(sequence) || state.coversWithheld(sequence)) return false;
+    if (state.pending.unsent > 0 && this.isHeld(sequence)) return false;
+    if (state.policy !== 'explicit' && state.coversWithheld(sequence)) return false;
     if (mode === '' && consumer.settings.sampling > 0) this.sample();
     const { maxAckPending } = consumer.settings;
     const pendingBefore = state.pending.count;
     const wasFull = maxAckPending > 0 && pendingBefore >= maxAckPending;
     if (state.policy === 'explicit') this.leader.log.ack(sequence, reply);
     else this.leader.log.ackAll(sequence, subject.delivery, reply);
-    consumer.marks.lastAckedMs = consumer.nowMs;
+    consumer.marks.lastAckedMs = this.leader.turns.nowMs;
     consumer.marks.givenUp.count = 0;
     consumer.marks.givenUpShare.finishedSince += pendingBefore - state.pending.count;
     if (wasFull) this.leader.signal();
@@ -170,12 +171,12 @@ export class AckInbox {
     consumer.events.acknowledged({ sequence, delivery, deliveries }, ackMs);
   }
 
-  private nak(argument: string): void {
+  private nak(buffer: Buffer, argument: string): void {
     const { consumer, subject } = this;
     const { state } = consumer;
     const { sequence, delivery, deliveries } = subject;
-    if (delivery <= state.floorConsumer || delivery > state.nextDelivery) return;
-    if (!state.isSent(sequence) || this.isOutdated()) return;
+    if (delivery <= state.floorConsumer || delivery > state.deliveredConsumer + 1) return;
+    if (!state.isSent(sequence) || this.isOutdated(buffer)) return;
     consumer.events.naked({ sequence, delivery, deliveries });
     if (this.leader.features.deadLetters?.takesFailed(sequence) === true) return;
     const delayNs = nakDelay(argument, (text) => this.complain(text));
@@ -192,11 +193,11 @@ export class AckInbox {
   }
 
   /** The message was sent again since, or the consumer was reset. Another worker may be busy with it. */
-  private isOutdated(): boolean {
+  private isOutdated(buffer: Buffer): boolean {
     const { state, settings } = this.consumer;
     if (settings.order === undefined && settings.deadLetters === undefined) return false;
-    const { sequence, delivery, deliveries, padding } = this.subject;
-    if (padding !== paddingAfter(state.resets)) return true;
+    const { sequence, delivery, deliveries } = this.subject;
+    if (this.subject.padding(buffer) !== paddingAfter(state.resets)) return true;
     if (deliveries !== (state.redeliveries.get(sequence) ?? 0) + 1) return true;
     return deliveries === 1 && delivery !== state.pending.delivery(state.pending.find(sequence));
   }

@@ -19,8 +19,8 @@ export class AckSubject {
   deliveries = 0;
   sequence = 0;
   delivery = 0;
-  /** See `paddingAfter`. */
-  padding = 0;
+  /** The token `<pending>`. */
+  private last = 0;
   /** Where the tokens begin; the end of the last one behind them. */
   private readonly starts = new Int32Array(16);
 
@@ -41,13 +41,14 @@ export class AckSubject {
     this.deliveries = this.number(buffer, first);
     this.sequence = Math.max(0, this.number(buffer, first + 1));
     this.delivery = this.number(buffer, first + 2);
-    this.padding = this.leadingZeros(buffer, first + 4);
+    this.last = first + 4;
     return this.sequence > 0;
   }
 
-  private leadingZeros(buffer: Uint8Array, token: number): number {
-    const start = this.starts[token]!;
-    const lastDigit = this.starts[token + 1]! - 2;
+  /** See `paddingAfter`. Takes the buffer that was parsed last. */
+  padding(buffer: Uint8Array): number {
+    const start = this.starts[this.last]!;
+    const lastDigit = this.starts[this.last + 1]! - 2;
     let at = start;
     while (at < lastDigit && buffer[at] === zero) at++;
     return at - start;

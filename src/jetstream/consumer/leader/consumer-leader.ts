@@ -39,8 +39,9 @@ const noPayload = Buffer.alloc(0);
 
 export class ConsumerLeader implements LeaderContext, Target, TurnTaker {
   log: CommitLog;
-  /** `ready`: it decides, but its stream has not begun, or it is still counting. */
-  private phase: 'ready' | 'serving' | 'ended' = 'ready';
+  /** Before that it decides, but its stream has not begun, or it is still counting. */
+  isServing = false;
+  private hasEnded = false;
   queued = false;
   readonly pull: PullTarget | null;
   readonly push: PushTarget | null;
@@ -52,7 +53,7 @@ export class ConsumerLeader implements LeaderContext, Target, TurnTaker {
   private readonly deliveries: Deliveries;
   private readonly inbox: AckInbox;
   private readonly resets: ResetRequests;
-  private readonly turns: DeliveryTurns;
+  readonly turns: DeliveryTurns;
   private waitTimer: Timer | null = null;
   private waitUntilMs = 0;
   private replay: ReplayPace | null = null;
@@ -74,14 +75,10 @@ export class ConsumerLeader implements LeaderContext, Target, TurnTaker {
     this.ackWait = new AckWait(consumer, this);
   }
 
-  get isServing(): boolean {
-    return this.phase === 'serving';
-  }
-
   /** Everything is known: listens, and delivers from now on. */
   serve(): void {
-    if (this.phase !== 'ready') return;
-    this.phase = 'serving';
+    if (this.isServing || this.hasEnded) return;
+    this.isServing = true;
     const { settings, stream } = this.consumer;
     if (settings.replayOriginal) this.replay = new ReplayPace(stream.store.state().lastSequence);
     this.features.applySettings();
@@ -96,7 +93,8 @@ export class ConsumerLeader implements LeaderContext, Target, TurnTaker {
 
   /** `deleted`: whoever waits is told. */
   end(deleted: boolean): void {
-    this.phase = 'ended';
+    this.isServing = false;
+    this.hasEnded = true;
     this.features.close();
     this.pull?.close(deleted);
     this.push?.close();
@@ -116,7 +114,7 @@ export class ConsumerLeader implements LeaderContext, Target, TurnTaker {
 
   /** The consumer has another configuration; the arguments are what it had before. */
   onConfig(config: ConsumerConfig, settings: ConsumerSettings): void {
-    this.log.onSettings();
+    this.log.onSettings?.();
     if (settings.ackWaitMs !== this.consumer.settings.ackWaitMs) this.ackWait.onChanged();
     if (!this.isServing) return;
     this.features.applySettings();
@@ -125,7 +123,7 @@ export class ConsumerLeader implements LeaderContext, Target, TurnTaker {
     this.signal();
   }
 
-  /** A message that matches was stored. */
+  /** Messages that match were stored. */
   onStored(): void {
     if (this.push !== null ? this.push.active : this.pull!.waiting.size > 0) this.signal();
   }
@@ -178,7 +176,10 @@ export class ConsumerLeader implements LeaderContext, Target, TurnTaker {
   // ---- turns ----
 
   signal(): void {
-    if (this.isServing) this.turns.add(this);
+    if (!this.isServing || this.queued) return;
+    // Without a request, only a replay and the log of a group have something to do in a turn.
+    const isIdle = this.pull?.waiting.size === 0 && this.replay === null && !this.log.onIdle;
+    if (!isIdle) this.turns.add(this);
   }
 
   signalIfCapacity(): void {
@@ -217,7 +218,8 @@ export class ConsumerLeader implements LeaderContext, Target, TurnTaker {
   takeTurn(messages: number): boolean {
     if (!this.isServing || this.consumer.stream.closed) return false;
     const hasMore = !this.consumer.isHalted && this.deliverSome(messages);
-    if (!hasMore) this.log.onIdle();
+    this.deliveries.endTurn();
+    if (!hasMore) this.log.onIdle?.();
     return hasMore;
   }
 
@@ -227,8 +229,9 @@ export class ConsumerLeader implements LeaderContext, Target, TurnTaker {
     this.isPacing = false;
     if (!consumer.isPaused) {
       const { nowMs, steadyMs } = consumer;
+      const { pull, push } = this;
       let left = messages;
-      while (left > 0 && this.somebodyWaits()) {
+      while (left > 0 && (push === null ? pull!.waiting.size > 0 : push.mayDeliver)) {
         if (this.log.isFull) return false;
         found = this.finder.next();
         if (left === messages && found === 'ok' && this.log.awaitsTurn?.()) return false;
@@ -259,9 +262,5 @@ export class ConsumerLeader implements LeaderContext, Target, TurnTaker {
   private hasCaughtUp({ through }: ReplayPace): boolean {
     const { state, count } = this.consumer;
     return state.nextSequence > through || count.reported === 0;
-  }
-
-  private somebodyWaits(): boolean {
-    return this.push !== null ? this.push.mayDeliver : this.pull!.waiting.size > 0;
   }
 }

@@ -29,6 +29,8 @@ export class Deliveries {
   private readonly target: Target;
   /** The reply subject that acknowledges the current message. */
   private readonly reply: NumberedReply;
+  /** The last message that this turn has delivered, or 0. */
+  private last = 0;
 
   constructor(consumer: ConsumerView, leader: LeaderView, finder: MessageFinder, target: Target) {
     this.consumer = consumer;
@@ -45,11 +47,11 @@ export class Deliveries {
     const { state } = consumer;
     const { msg, again } = finder;
     const { sequence } = msg;
-    const deliveries = state.deliveriesWithNext(sequence, again);
+    const deliveries = again ? state.deliveriesWithNext(sequence, true) : 1;
     const { pending } = state;
     const delivery = finder.isReleased
       ? pending.delivery(pending.find(sequence))
-      : state.nextDelivery;
+      : state.deliveredConsumer + 1;
     this.setReply(deliveries, delivery);
     const shown = consumer.settings.headersOnly ? headersOnly(msg) : undefined;
     const { order } = this.leader.features;
@@ -67,10 +69,10 @@ export class Deliveries {
     } else this.enter(sequence, deliveries, nowMs);
     if (state.withheldEarly === sequence) state.withhold(sequence, deliveries);
     consumer.marks.lastDeliveredMs = nowMs;
-    this.followLag(nowMs);
-    consumer.changed();
-    if (state.policy !== 'none') this.leader.ackWait.onDelivered(sequence);
-    else if (consumer.retention.active) this.leader.log.ackByDelivery(sequence);
+    this.last = sequence;
+    if (state.policy === 'none') {
+      if (consumer.retention.active) this.leader.log.ackByDelivery(sequence);
+    } else if (consumer.settings.backoffMs.length > 0) this.leader.ackWait.onDelivered(sequence);
     push?.afterDelivery();
     return push === null || !push.hasBackPressure;
   }
@@ -88,8 +90,15 @@ export class Deliveries {
     }
   }
 
-  private followLag(nowMs: number): void {
-    const { account, count, marks, state } = this.consumer;
+  /** Does once what all deliveries of a turn have in common. Only with a backoff do their times to be acknowledged differ. */
+  endTurn(): void {
+    const { consumer, last } = this;
+    if (last === 0) return;
+    this.last = 0;
+    consumer.changed();
+    if (consumer.state.policy !== 'none') this.leader.ackWait.onDelivered(last);
+    const { account, count, marks, state } = consumer;
+    const nowMs = marks.lastDeliveredMs;
     const lag = count.reported + state.pending.unsent;
     if (lag <= 0) marks.lagTrend.clear();
     else if (nowMs >= marks.lagTrend.dueMs)

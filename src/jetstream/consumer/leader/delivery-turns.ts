@@ -4,6 +4,7 @@
  * its turn. So a thousand consumers share the loop, and none blocks it.
  */
 
+import { perOwner } from '../../../base/per-owner.ts';
 import { turnBudgetsMs } from '../../../platform/turn-budgets.ts';
 import type { JetStreamHost } from '../../context/jetstream-host.ts';
 
@@ -26,9 +27,24 @@ export class DeliveryTurns {
   private running = false;
   /** The time of this turn is used up. */
   private isResting = false;
+  /** The clocks, if they were read since a run was scheduled. Otherwise 0. */
+  private readNowMs = 0;
+  private readSteadyMs = 0;
 
   constructor(host: JetStreamHost) {
     this.host = host;
+  }
+
+  /** The acknowledgements that arrive before the next run share one reading of the wall clock. */
+  get nowMs(): number {
+    if (!this.scheduled) return this.host.clock.nowMs();
+    return (this.readNowMs ||= this.host.clock.nowMs());
+  }
+
+  /** The same for pull requests and the monotonic clock. */
+  get steadyMs(): number {
+    if (!this.scheduled) return this.host.clock.monotonicMs();
+    return (this.readSteadyMs ||= this.host.clock.monotonicMs());
   }
 
   add(taker: TurnTaker): void {
@@ -48,6 +64,8 @@ export class DeliveryTurns {
 
   /** Runs the consumers that are queued now. Call it only where publishing is allowed. */
   run(): void {
+    this.readNowMs = 0;
+    this.readSteadyMs = 0;
     if (this.running || this.isResting || this.ready.length === 0) return;
     this.running = true;
     const { clock, scheduler } = this.host;
@@ -82,11 +100,5 @@ export class DeliveryTurns {
   }
 }
 
-const turnsOf = new WeakMap<JetStreamHost, DeliveryTurns>();
-
 /** The queue of a server. */
-export function deliveryTurns(host: JetStreamHost): DeliveryTurns {
-  let turns = turnsOf.get(host);
-  if (turns === undefined) turnsOf.set(host, (turns = new DeliveryTurns(host)));
-  return turns;
-}
+export const deliveryTurns = perOwner((host: JetStreamHost) => new DeliveryTurns(host));

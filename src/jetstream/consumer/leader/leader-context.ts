@@ -27,6 +27,8 @@ export interface LeaderContext {
   readonly log: CommitLog;
   /** It listens and delivers. */
   readonly isServing: boolean;
+  /** The clocks, as they were read for all that arrives in this turn. */
+  readonly turns: { readonly nowMs: number; readonly steadyMs: number };
   /** The next message is there, and waits for its time in a replay. */
   readonly isPacing: boolean;
   /** Set while the search for the next message waits for a disk or a bucket. */

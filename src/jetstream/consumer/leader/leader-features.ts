@@ -22,9 +22,15 @@ export class LeaderFeatures implements StateListener {
 
   /** The leader begins to serve, or has other settings or another log. */
   applySettings(): void {
+    const { settings, state } = this.consumer;
+    if (
+      (settings.order ?? settings.deadLetters ?? this.watched) === undefined &&
+      state.pending.unsent === 0
+    )
+      return;
     this.deadLetters?.onSettings();
     this.followOrder();
-    if (this.consumer.settings.deadLetters === undefined) this.closeDeadLetters();
+    if (settings.deadLetters === undefined) this.closeDeadLetters();
     else this.deadLetters ??= new DeadLetters(this.consumer, this.leader);
     this.watch((this.order ?? this.deadLetters) && this.leader.log.state);
   }

@@ -5,7 +5,7 @@
 import { countOf, type Json, listOf, objectOf, textOf } from '../../../base/foreign-json.ts';
 import type { ConsumerContext } from '../consumer-context.ts';
 import type { ConsumerLeader } from './consumer-leader.ts';
-import { WaitingRequest } from './wait-queue.ts';
+import type { WaitingRequest } from './wait-queue.ts';
 
 type ConsumerView = Pick<
   ConsumerContext,
@@ -84,21 +84,23 @@ function decodePull(note: Json, notedMs: number): WaitingRequest {
   const numberOf = (value: unknown): number => (typeof value === 'number' ? value : 0);
   const timeOf = (value: unknown): number =>
     numberOf(value) === 0 ? 0 : Math.max(1, notedMs + numberOf(value));
-  const request = new WaitingRequest({
+  return {
     reply: textOf(note.reply),
-    batch: numberOf(note.left),
-    maxBytes: numberOf(note.bytesLeft),
+    left: numberOf(note.left),
+    delivered: numberOf(note.delivered),
+    bytesLeft: numberOf(note.bytesLeft),
     receivedMs: notedMs,
     expiresMs: timeOf(note.expiresInMs),
     noWait: note.noWait === true,
     heartbeatMs: numberOf(note.heartbeatMs),
+    nextHeartbeatMs: timeOf(note.beatsInMs),
     group: textOf(note.group),
-    pinId: textOf(note.pinId),
     minPending: numberOf(note.minPending),
     minAckPending: numberOf(note.minAckPending),
+    pinId: textOf(note.pinId),
     priority: numberOf(note.priority),
-  });
-  request.delivered = numberOf(note.delivered);
-  request.nextHeartbeatMs = timeOf(note.beatsInMs);
-  return request;
+    backPressureUntilMs: 0,
+    replica: 'unchecked',
+    next: null,
+  };
 }

@@ -35,16 +35,15 @@ export class PinnedClient {
     this.leader = leader;
   }
 
-  /** Refuses a request that names another pin; the pinned one's begins its timeout anew. */
+  /** While somebody is pinned: refuses a request that names another pin; the pinned one's begins its timeout anew. */
   refusal(body: PullBody): Status | undefined {
-    if (this.id === '' || !body.formal || body.group === '') return undefined;
+    if (!body.formal || body.group === '') return undefined;
     if (body.id === this.id) this.armTimer(body.group);
     else if (body.id !== '') return { code: 423, text: 'Nats-Pin-Id mismatch' };
     return undefined;
   }
 
   verdict(request: WaitingRequest): PinVerdict {
-    if (this.consumer.settings.priority !== 'pinned_client') return 'yes';
     if (this.id === '') {
       if (request.pinId !== '') return 'wrong';
       if (request.group === '') return 'yes';

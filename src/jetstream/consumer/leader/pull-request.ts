@@ -3,13 +3,9 @@
  * statuses that answer them. A body is empty (one message), a number, or a JSON object; any other text
  * stands for one message, as in nats-server.
  */
-import { isText } from '../../../base/foreign-json.ts';
-import {
-  decodeGoStruct,
-  GoDecodeError,
-  type GoRecord,
-  goStruct,
-} from '../../../base/go-json-decode.ts';
+import { parseObject } from '../../../base/foreign-json.ts';
+import { GoDecodeError, goStruct } from '../../../base/go-json-decode.ts';
+import { decodeLeniently, type GoInt } from '../../../base/go-struct-decode.ts';
 import { formatDuration } from '../../../options/duration.ts';
 import type { ConsumerConfig } from '../../config/consumer-config.ts';
 
@@ -34,8 +30,7 @@ export interface Status {
   readonly text: string;
 }
 
-// nats-server's errors name no struct here.
-const struct = goStruct('', {
+const types = {
   expires: 'time.Duration',
   batch: 'int',
   max_bytes: 'int',
@@ -46,16 +41,29 @@ const struct = goStruct('', {
   min_ack_pending: 'int64',
   id: 'string',
   priority: 'int',
-});
+} as const;
+// nats-server's errors name no struct here.
+const struct = goStruct('', types);
 
-/** The body, or the status that refuses it. */
-export function decodePull(payload: Buffer): PullBody | Status {
+/** As it stands in JSON. */
+type Members = {
+  readonly [Key in keyof typeof types]?: (typeof types)[Key] extends 'string'
+    ? string
+    : (typeof types)[Key] extends 'bool'
+      ? boolean
+      : GoInt;
+};
+
+/** The body, or the status with which a consumer of this configuration refuses it. */
+export function decodePull(payload: Buffer, config: ConsumerConfig): PullBody | Status {
   const text = payload.latin1Slice().trim();
-  if (text === '') return informal(1);
-  if (!text.startsWith('{')) return informal(/^[+-]?\d{1,15}$/.test(text) ? Number(text) : 1);
+  const formal = text.startsWith('{');
   let body: PullBody;
   try {
-    body = decodeQuickly(payload) ?? formal(decodeGoStruct(payload, struct));
+    const members = formal
+      ? decodeMembers(payload)
+      : { batch: /^[+-]?\d{1,15}$/.test(text) ? Number(text) : 1 };
+    body = bodyOf(members, formal);
   } catch (error) {
     if (error instanceof GoDecodeError) return badRequest(error.message);
     throw error;
@@ -64,108 +72,49 @@ export function decodePull(payload: Buffer): PullBody | Status {
   if (body.heartbeatNs > 0 && body.heartbeatNs < 2 ** 62 && body.heartbeatNs * 2 > body.expiresNs) {
     return badRequest('heartbeat value too large');
   }
-  return body;
-}
-
-export function isStatus(value: PullBody | Status): value is Status {
-  return 'code' in value;
+  return pullRefusal(body, config) ?? body;
 }
 
 function badRequest(why: string): Status {
   return { code: 400, text: `Bad Request - ${why}` };
 }
 
-function informal(batch: number): PullBody {
-  return { ...nothing, batch };
-}
-
-const nothing: PullBody = {
-  batch: 0,
-  maxBytes: 0,
-  noWait: false,
-  expiresNs: 0,
-  heartbeatNs: 0,
-  group: '',
-  minPending: 0,
-  minAckPending: 0,
-  id: '',
-  priority: 0,
-  formal: false,
-};
-
-/** As it stands in JSON. */
-interface RawPull {
-  batch?: number;
-  max_bytes?: number;
-  no_wait?: boolean;
-  expires?: number;
-  idle_heartbeat?: number;
-  group?: string;
-  min_pending?: number;
-  min_ack_pending?: number;
-  id?: string;
-  priority?: number;
-}
-
-/** What clients send, without the detour; undefined: something is unusual. */
-function decodeQuickly(payload: Buffer): PullBody | undefined {
-  let value: RawPull & Record<string, unknown>;
-  try {
-    value = JSON.parse(payload.utf8Slice()) as RawPull & Record<string, unknown>;
-  } catch {
-    return undefined;
+/** What `JSON.parse` finds stands, if it has only the known keys with their types. Go's rules decide about all else. */
+function decodeMembers(payload: Buffer): Members {
+  const parsed = parseObject(payload.utf8Slice());
+  for (const key in parsed) {
+    const value = parsed[key];
+    const type: unknown = types[key as keyof Members];
+    const isInteger = typeof type === 'string' && Number.isSafeInteger(value);
+    const isUsual =
+      type === 'string'
+        ? typeof value === 'string'
+        : type === 'bool'
+          ? typeof value === 'boolean'
+          : isInteger;
+    if (!isUsual) return decodeLeniently(payload, struct);
   }
-  for (const key of Object.keys(value)) {
-    if (usual.get(key)?.(value[key]) !== true) return undefined;
-  }
-  return {
-    batch: value.batch ?? 0,
-    maxBytes: value.max_bytes ?? 0,
-    noWait: value.no_wait ?? false,
-    expiresNs: value.expires ?? 0,
-    heartbeatNs: value.idle_heartbeat ?? 0,
-    group: value.group ?? '',
-    minPending: value.min_pending ?? 0,
-    minAckPending: value.min_ack_pending ?? 0,
-    id: value.id ?? '',
-    priority: value.priority ?? 0,
-    formal: true,
-  };
+  return parsed ?? decodeLeniently(payload, struct);
 }
 
-const isInteger = (value: unknown): boolean => Number.isSafeInteger(value);
-const isFlag = (value: unknown): boolean => typeof value === 'boolean';
-const usual = new Map<string, (value: unknown) => boolean>([
-  ['batch', isInteger],
-  ['max_bytes', isInteger],
-  ['no_wait', isFlag],
-  ['expires', isInteger],
-  ['idle_heartbeat', isInteger],
-  ['group', isText],
-  ['min_pending', isInteger],
-  ['min_ack_pending', isInteger],
-  ['id', isText],
-  ['priority', isInteger],
-]);
-
-function formal(record: GoRecord): PullBody {
+function bodyOf(members: Members, formal: boolean): PullBody {
   return {
-    batch: Number(record.int('batch')),
-    maxBytes: Number(record.int('max_bytes')),
-    noWait: record.bool('no_wait'),
-    expiresNs: Number(record.int('expires')),
-    heartbeatNs: Number(record.int('idle_heartbeat')),
-    group: record.text('group'),
-    minPending: Number(record.int('min_pending')),
-    minAckPending: Number(record.int('min_ack_pending')),
-    id: record.text('id'),
-    priority: Number(record.int('priority')),
-    formal: true,
+    batch: Number(members.batch ?? 0),
+    maxBytes: Number(members.max_bytes ?? 0),
+    noWait: members.no_wait ?? false,
+    expiresNs: Number(members.expires ?? 0),
+    heartbeatNs: Number(members.idle_heartbeat ?? 0),
+    group: members.group ?? '',
+    minPending: Number(members.min_pending ?? 0),
+    minAckPending: Number(members.min_ack_pending ?? 0),
+    id: members.id ?? '',
+    priority: Number(members.priority ?? 0),
+    formal,
   };
 }
 
 /** Why the consumer does not take this request, by its limits and its priority policy. */
-export function pullRefusal(body: PullBody, config: ConsumerConfig): Status | undefined {
+function pullRefusal(body: PullBody, config: ConsumerConfig): Status | undefined {
   const { max_batch = 0, max_expires = 0n, max_bytes = 0 } = config;
   if (max_batch > 0 && body.batch > max_batch) {
     return { code: 409, text: `Exceeded MaxRequestBatch of ${max_batch}` };

@@ -24,24 +24,24 @@ import {
   type SubscriptionScope,
   scopes,
 } from '../../../subject/subscription.ts';
-import { wireSubject } from '../../../subject/tokens.ts';
+import type { ConsumerConfig } from '../../config/consumer-config.ts';
 import { requiresHigherApiLevel } from '../../context/required-api-level.ts';
 import { backPressureMs } from '../commit-log.ts';
 import type { ConsumerContext } from '../consumer-context.ts';
 import { heartbeatHeader } from './heartbeat.ts';
 import type { LeaderContext } from './leader-context.ts';
-import { PinnedClient } from './pinned-client.ts';
+import { PinnedClient, type PinVerdict } from './pinned-client.ts';
 import {
   decodePull,
-  isStatus,
   type PullBody,
   pendingStatus,
-  pullRefusal,
+  type Status,
   statusHeader,
 } from './pull-request.ts';
 import { hasReplyInterest } from './reply-interest.ts';
 import { shownSize, withLine, withPinId } from './shown-header.ts';
-import { WaitingRequest, WaitQueue } from './wait-queue.ts';
+import { oldNames } from './subject-names.ts';
+import { type WaitingRequest, WaitQueue } from './wait-queue.ts';
 
 type ConsumerView = Pick<
   ConsumerContext,
@@ -60,12 +60,21 @@ type ConsumerView = Pick<
 >;
 type LeaderView = Pick<
   LeaderContext,
-  'log' | 'isServing' | 'isPacing' | 'unread' | 'features' | 'signal' | 'signalAfter' | 'sendStatus'
+  | 'log'
+  | 'isServing'
+  | 'turns'
+  | 'isPacing'
+  | 'unread'
+  | 'features'
+  | 'signal'
+  | 'signalAfter'
+  | 'sendStatus'
 >;
 
 const defaultMaxWaiting = 512;
 /** A full queue is swept for dead requests at most this often. */
 const sweepMs = 1000;
+const rememberedBytesMax = 256;
 
 export class PullTarget {
   private readonly consumer: ConsumerView;
@@ -80,14 +89,15 @@ export class PullTarget {
   private timer: Timer | null = null;
   private timerAtMs = 0;
   private sweptMs = Number.NEGATIVE_INFINITY;
+  /** Workers send the same body again and again, so the last one is kept with what it means under this configuration. */
+  private last: { text: string; config: ConsumerConfig; body: PullBody | Status } | undefined;
+  /** The sizes of messages matter only since a request has limited its bytes. */
+  private countsBytes = false;
 
   constructor(consumer: ConsumerView, leader: LeaderView) {
     this.consumer = consumer;
     this.leader = leader;
-    this.waiting = new WaitQueue(
-      Number(consumer.config.max_waiting ?? defaultMaxWaiting),
-      (reply, by) => leader.log.onWaiting(reply, by),
-    );
+    this.waiting = new WaitQueue(Number(consumer.config.max_waiting ?? defaultMaxWaiting), leader);
     this.pin = new PinnedClient(consumer, leader, (id) => this.hasWaiting(id));
     this.lastActivityMs = consumer.steadyMs;
   }
@@ -105,14 +115,14 @@ export class PullTarget {
   }
 
   private subscribe(scope: SubscriptionScope): void {
-    const { account, stream, name } = this.consumer;
-    const subject = `$JS.API.CONSUMER.MSG.NEXT.${wireSubject(stream.name)}.${wireSubject(name)}`;
+    const subject = `$JS.API.CONSUMER.MSG.NEXT.${oldNames(this.consumer)}`;
     const take: InternalHandler = (_subject, reply, header, payload) => {
       if (reply === '' || !this.leader.isServing) return;
-      if (requiresHigherApiLevel(header)) this.status(reply, 412, 'Required Api Level');
+      if (header !== undefined && requiresHigherApiLevel(header))
+        this.status(reply, 412, 'Required Api Level');
       else this.request(reply, payload);
     };
-    this.sub = account.client.subscribe(subject, take, '', scope);
+    this.sub = this.consumer.account.client.subscribe(subject, take, '', scope);
   }
 
   /** `deleted`: those who wait are told. */
@@ -155,14 +165,14 @@ export class PullTarget {
   // ---- requests ----
 
   request(reply: string, payload: Buffer): void {
-    const nowMs = this.consumer.steadyMs;
+    const nowMs = this.leader.turns.steadyMs;
     this.lastRequestMs = nowMs;
-    const body = decodePull(payload);
-    if (isStatus(body)) {
+    const body = this.decode(payload);
+    if ('code' in body) {
       this.status(reply, body.code, body.text);
       return;
     }
-    const refusal = pullRefusal(body, this.consumer.config) ?? this.pin.refusal(body);
+    const refusal = this.pin.id === '' ? undefined : this.pin.refusal(body);
     if (refusal !== undefined) {
       this.status(reply, refusal.code, refusal.text);
       return;
@@ -175,6 +185,15 @@ export class PullTarget {
     else replica.whenAcknowledgedAreHere((isCurrent) => this.admitChecked(request, isCurrent));
   }
 
+  private decode(payload: Buffer): PullBody | Status {
+    const { config } = this.consumer;
+    if (payload.length > rememberedBytesMax) return decodePull(payload, config);
+    const text = payload.latin1Slice();
+    if (this.last?.text !== text || this.last.config !== config)
+      this.last = { text, config, body: decodePull(payload, config) };
+    return this.last.body;
+  }
+
   private admitChecked(request: WaitingRequest, isCurrent: boolean): void {
     const { consumer, leader } = this;
     request.replica = isCurrent && leader.isServing ? 'current' : 'unknown';
@@ -183,9 +202,10 @@ export class PullTarget {
   }
 
   private admit(request: WaitingRequest, nowMs: number): void {
-    if (this.waiting.isFull && nowMs - this.sweptMs > sweepMs) this.sweep(false);
+    const { waiting } = this;
+    if (waiting.size >= waiting.max && nowMs - this.sweptMs > sweepMs) this.sweep(false);
     if (request.noWait && !this.takesAtOnce(request, nowMs)) return;
-    if (this.waiting.isFull) {
+    if (waiting.size >= waiting.max) {
       if (request.heartbeatMs === 0) this.status(request.reply, 409, 'Exceeded MaxWaiting');
       return;
     }
@@ -216,6 +236,7 @@ export class PullTarget {
   add(request: WaitingRequest, nowMs: number): void {
     if (this.consumer.settings.priority === 'prioritized') this.waiting.addByPriority(request);
     else this.waiting.add(request);
+    this.countsBytes ||= request.bytesLeft > 0;
     this.lastActivityMs = nowMs;
     this.armTimer(dueMs(request), nowMs);
     this.leader.signal();
@@ -228,7 +249,7 @@ export class PullTarget {
     const { consumer } = this;
     const { outlet } = this.leader.log;
     const pinned = consumer.settings.priority === 'pinned_client';
-    const size = shownSize(msg, shown) + reply.size;
+    const size = this.countsBytes ? shownSize(msg, shown) + reply.size : 0;
     for (;;) {
       const request = this.choose(size, nowMs);
       if (request === null) return false;
@@ -260,13 +281,13 @@ export class PullTarget {
         this.expire(request);
         continue;
       }
-      const pin = this.pin.verdict(request);
+      const pin = this.consumer.settings.priority === 'none' ? 'yes' : this.verdict(request);
       if (pin === 'wrong') {
         this.sendPendingStatus(request, 423, 'Nats-Wrong-Pin-Id');
         waiting.remove(null, request);
         continue;
       }
-      if (pin === 'other' || !this.overflows(request) || request.backPressureUntilMs > nowMs) {
+      if (pin === 'other' || request.backPressureUntilMs > nowMs) {
         if (request.backPressureUntilMs > nowMs) this.leader.signalAfter(backPressureMs, 'pacing');
         waiting.cycle();
         if (++passed >= waiting.size) return null;
@@ -289,13 +310,18 @@ export class PullTarget {
     this.waiting.remove(null, request);
   }
 
-  /** Priority policy overflow: are the thresholds of the request reached? */
+  /** Whether the priority policy lets the request have the next message. */
+  private verdict(request: WaitingRequest): PinVerdict {
+    const { priority } = this.consumer.settings;
+    if (priority === 'pinned_client') return this.pin.verdict(request);
+    return priority !== 'overflow' || this.overflows(request) ? 'yes' : 'other';
+  }
+
+  /** Are the thresholds of the request reached? */
   private overflows(request: WaitingRequest): boolean {
-    const { consumer } = this;
-    if (consumer.settings.priority !== 'overflow') return true;
     const { minPending, minAckPending } = request;
     if (minPending <= 0 && minAckPending <= 0) return true;
-    const { count, state } = consumer;
+    const { count, state } = this.consumer;
     if (minPending > 0 && minPending <= count.value + state.pending.unsent) return true;
     return minAckPending > 0 && minAckPending <= state.sentCount;
   }
@@ -365,7 +391,7 @@ export class PullTarget {
       request = next;
     }
     if (dueAtMs < Number.POSITIVE_INFINITY) this.armTimer(dueAtMs, nowMs);
-    this.leader.log.onIdle();
+    this.leader.log.onIdle?.();
     return wanted;
   }
 
@@ -444,20 +470,26 @@ export class PullTarget {
 }
 
 function requestOf(reply: string, body: PullBody, nowMs: number): WaitingRequest {
-  return new WaitingRequest({
+  const heartbeatMs = body.heartbeatNs / 1e6;
+  return {
     reply,
-    batch: body.batch,
-    maxBytes: body.maxBytes,
+    left: body.batch,
+    delivered: 0,
+    bytesLeft: body.maxBytes,
     receivedMs: nowMs,
     expiresMs: body.expiresNs === 0 ? 0 : nowMs + body.expiresNs / 1e6,
     noWait: body.noWait,
-    heartbeatMs: body.heartbeatNs / 1e6,
+    heartbeatMs,
+    nextHeartbeatMs: heartbeatMs > 0 ? nowMs + heartbeatMs : 0,
     group: body.group,
     minPending: body.minPending,
     minAckPending: body.minAckPending,
     pinId: body.id,
     priority: body.formal ? body.priority : Number.MAX_SAFE_INTEGER,
-  });
+    backPressureUntilMs: 0,
+    replica: 'unchecked',
+    next: null,
+  };
 }
 
 /** What the receiver gets to see instead of the header, when the consumer pins clients. */

@@ -9,7 +9,6 @@ import { GoDecodeError } from '../../../base/go-json-decode.ts';
 import { decodeLeniently, field } from '../../../base/go-struct-decode.ts';
 import { headerValue } from '../../../deliver/message-header.ts';
 import type { Subscription } from '../../../subject/subscription.ts';
-import { wireSubject } from '../../../subject/tokens.ts';
 import { requiresHigherApiLevel } from '../../context/required-api-level.ts';
 import { ApiError } from '../../errors/api-error.ts';
 import { apiError } from '../../errors/error-table.ts';
@@ -17,6 +16,7 @@ import { LeadershipLost } from '../../errors/leadership-lost.ts';
 import { identityBlock, identityHeader } from '../../stream/stream-identity.ts';
 import type { ConsumerContext } from '../consumer-context.ts';
 import { reportedInfo } from '../reported-info.ts';
+import { oldNames } from './subject-names.ts';
 
 type ConsumerView = Pick<
   ConsumerContext,
@@ -38,8 +38,7 @@ export class ResetRequests {
   }
 
   open(): void {
-    const { stream, name } = this.consumer;
-    const subject = `$JS.API.CONSUMER.RESET.${wireSubject(stream.name)}.${wireSubject(name)}`;
+    const subject = `$JS.API.CONSUMER.RESET.${oldNames(this.consumer)}`;
     this.sub = this.consumer.subscribe(subject, (_subject, reply, header, payload) => {
       if (reply === '') return;
       const asks = header !== undefined && headerValue(header, identityHeader) !== undefined;

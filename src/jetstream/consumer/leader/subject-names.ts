@@ -4,6 +4,7 @@
  */
 
 import { nameHash } from '../../../base/name-hash.ts';
+import { perOwner } from '../../../base/per-owner.ts';
 import { wireSubject } from '../../../subject/tokens.ts';
 import type { AccountContext } from '../../context/account-context.ts';
 
@@ -19,11 +20,12 @@ export function subjectNames(consumer: Named & { readonly account: AccountContex
 }
 
 export function oldNames({ stream, name }: Named): string {
-  return `${wireSubject(stream.name)}.${wireSubject(name)}`;
+  return wireSubject(`${stream.name}.${name}`);
 }
 
+const hashOf = perOwner(({ name }: Named['account']) => nameHash(name));
+
 export function newNames(consumer: Named): string {
-  const { js, name } = consumer.account;
-  const domain = js.domain === '' ? '_' : wireSubject(js.domain);
-  return `${domain}.${nameHash(name)}.${oldNames(consumer)}`;
+  const { account } = consumer;
+  return `${wireSubject(account.js.domain) || '_'}.${hashOf(account)}.${oldNames(consumer)}`;
 }

@@ -3,12 +3,14 @@
  * message each in turn; with priorities, those of a lower number before all others.
  */
 
-export class WaitingRequest {
+import type { LeaderContext } from './leader-context.ts';
+
+export interface WaitingRequest {
   readonly reply: string;
   /** Messages still to come. */
   left: number;
   /** Messages delivered. */
-  delivered = 0;
+  delivered: number;
   /** Bytes still to come; 0: any number, or none any more. */
   bytesLeft: number;
   readonly receivedMs: number;
@@ -26,45 +28,11 @@ export class WaitingRequest {
   /** Lower ones come first. */
   readonly priority: number;
   /** Its receiver has much unsent: others come first until then. */
-  backPressureUntilMs = 0;
+  backPressureUntilMs: number;
   /** Whether the stream's replica here is known to have all that was acknowledged before this request. */
-  replica: 'unchecked' | 'checking' | 'current' | 'unknown' = 'unchecked';
-  next: WaitingRequest | null = null;
-
-  constructor(fields: WaitingFields) {
-    this.reply = fields.reply;
-    this.left = fields.batch;
-    this.bytesLeft = fields.maxBytes;
-    this.receivedMs = fields.receivedMs;
-    this.expiresMs = fields.expiresMs;
-    this.noWait = fields.noWait;
-    this.heartbeatMs = fields.heartbeatMs;
-    this.nextHeartbeatMs = fields.heartbeatMs > 0 ? fields.receivedMs + fields.heartbeatMs : 0;
-    this.group = fields.group;
-    this.minPending = fields.minPending;
-    this.minAckPending = fields.minAckPending;
-    this.pinId = fields.pinId;
-    this.priority = fields.priority;
-  }
+  replica: 'unchecked' | 'checking' | 'current' | 'unknown';
+  next: WaitingRequest | null;
 }
-
-export interface WaitingFields {
-  readonly reply: string;
-  readonly batch: number;
-  readonly maxBytes: number;
-  readonly receivedMs: number;
-  readonly expiresMs: number;
-  readonly noWait: boolean;
-  readonly heartbeatMs: number;
-  readonly group: string;
-  readonly minPending: number;
-  readonly minAckPending: number;
-  readonly pinId: string;
-  readonly priority: number;
-}
-
-/** A request has entered or left the queue. */
-type OnCount = (reply: string, by: 1 | -1) => void;
 
 export class WaitQueue {
   readonly max: number;
@@ -73,16 +41,11 @@ export class WaitQueue {
   private tail: WaitingRequest | null = null;
   /** Requests among them that do not wait. */
   impatient = 0;
+  private readonly leader: Pick<LeaderContext, 'log'>;
 
-  private readonly onCount: OnCount;
-
-  constructor(max: number, onCount: OnCount) {
-    this.onCount = onCount;
+  constructor(max: number, leader: Pick<LeaderContext, 'log'>) {
+    this.leader = leader;
     this.max = max;
-  }
-
-  get isFull(): boolean {
-    return this.size >= this.max;
   }
 
   /** At the end. */
@@ -147,7 +110,7 @@ export class WaitQueue {
   }
 
   private count(request: WaitingRequest, by: 1 | -1): void {
-    this.onCount(request.reply, by);
+    this.leader.log.onWaiting?.(request.reply, by);
     this.size += by;
     if (request.noWait) this.impatient += by;
   }

@@ -91,11 +91,6 @@ export class DeliveryState {
     this.policy = policy;
   }
 
-  /** The consumer sequence of the next delivery. */
-  get nextDelivery(): number {
-    return this.deliveredConsumer + 1;
-  }
-
   /** Messages that were sent and await their acknowledgement. */
   get sentCount(): number {
     return this.pending.count - this.pending.unsent;
@@ -196,7 +191,7 @@ export class DeliveryState {
     if (this.queue.size > 0) this.queue.delete(sequence);
     const slot = this.pending.find(sequence);
     if (slot < 0) return false;
-    this.takeOut(slot);
+    this.takeOut(slot, sequence, true);
     return true;
   }
 
@@ -219,49 +214,33 @@ export class DeliveryState {
       onAcked?.(acked);
     }
     this.redeliveries.delete(sequence);
-    this.floorConsumer = first;
-    this.floorStream = sequence;
-    if (pending.count === 0) this.floorToDelivered();
+    this.floorConsumer = pending.count === 0 ? this.deliveredConsumer : first;
+    this.floorStream = pending.count === 0 ? this.deliveredStream : sequence;
     this.startAtFloor();
     return true;
   }
 
   /**
-   * Takes an acknowledged entry out and moves the floor when it was the next one. Behind a message that
-   * was given up the floor waits until nothing is pending, as in nats-server.
+   * The message is no longer pending. A floor moves if the message was the next behind it, but the acknowledgement floor only
+   * with `isAcked`. Behind a message that was given up it waits until nothing is pending, as in nats-server.
    */
-  private takeOut(slot: number): void {
-    const isNext = this.pending.delivery(slot) === this.floorConsumer + 1;
-    this.takeOffPending(slot);
-    if (this.pending.count === 0) this.floorToDelivered();
-    else if (isNext) this.floorToOldest();
-  }
-
-  /** It is no longer pending, acknowledged or not. */
-  private takeOffPending(slot: number): void {
+  private takeOut(slot: number, sequence: number, isAcked: boolean): void {
     const { pending } = this;
-    const isNext = pending.delivery(slot) === this.resetDelivery + 1;
-    this.listener?.onFinished(pending.sequence(slot));
-    if (this.termTexts.size > 0) this.termTexts.delete(pending.sequence(slot));
-    if (this.withheld.size > 0) this.withheld.delete(pending.sequence(slot));
-    pending.remove(slot);
-    if (pending.count === 0) {
-      this.resetDelivery = this.deliveredConsumer;
-      this.resetFloor = this.nextSequence - 1;
-    } else if (isNext) {
-      this.resetDelivery = pending.delivery(0) - 1;
-      this.resetFloor = pending.sequence(0) - 1;
+    this.listener?.onFinished(sequence);
+    if (this.termTexts.size > 0) this.termTexts.delete(sequence);
+    if (this.withheld.size > 0) this.withheld.delete(sequence);
+    const before = pending.remove(slot) - 1;
+    const isEmpty = pending.count === 0;
+    const delivery = isEmpty ? this.deliveredConsumer : pending.delivery(0) - 1;
+    const passed = isEmpty ? this.nextSequence - 1 : pending.sequence(0) - 1;
+    if (isEmpty || before === this.resetDelivery) {
+      this.resetDelivery = delivery;
+      this.resetFloor = passed;
     }
-  }
-
-  private floorToDelivered(): void {
-    this.floorConsumer = this.deliveredConsumer;
-    this.floorStream = this.deliveredStream;
-  }
-
-  private floorToOldest(): void {
-    this.floorConsumer = this.pending.delivery(0) - 1;
-    this.floorStream = this.pending.sequence(0) - 1;
+    if (isAcked && (isEmpty || before === this.floorConsumer)) {
+      this.floorConsumer = delivery;
+      this.floorStream = isEmpty ? this.deliveredStream : passed;
+    }
   }
 
   /** It may be delivered again at once. False: it is not pending. */
@@ -286,9 +265,9 @@ export class DeliveryState {
     return this.withheld.get(sequence)?.count ?? 0;
   }
 
-  /** Whether acknowledging this message would also acknowledge an earlier one whose current delivery was withheld. */
+  /** Whether acknowledging all through this message would include an earlier one whose current delivery was withheld. */
   coversWithheld(sequence: number): boolean {
-    if (this.withheld.size === 0 || this.policy === 'explicit') return false;
+    if (this.withheld.size === 0) return false;
     for (const [earlier, { last }] of this.withheld) {
       if (earlier < sequence && last > (this.redeliveries.get(earlier) ?? 0)) return true;
     }
@@ -308,7 +287,7 @@ export class DeliveryState {
   /** Gives a message up that is not delivered again; `deliveries` as they count from now on. */
   giveUp(sequence: number, deliveries: number): void {
     const slot = this.pending.find(sequence);
-    if (slot >= 0) this.takeOffPending(slot);
+    if (slot >= 0) this.takeOut(slot, sequence, false);
     this.queue.delete(sequence);
     this.redeliveries.set(sequence, deliveries);
   }
@@ -459,6 +438,13 @@ export class DeliveryState {
         ? [...redeliveries.keys()].filter((one) => sequences[firstAtLeast(sequences, one)] === one)
         : sequences.filter((one) => redeliveries.has(one));
     return known.concat(repeated.filter((one) => pending.find(one) < 0)).sort((a, b) => a - b);
+  }
+
+  /** Are all of its messages from this sequence on still needed here? */
+  needsAllFrom(sequence: number): boolean {
+    return (
+      sequence > this.floorStream && (this.policy !== 'explicit' || sequence >= this.nextSequence)
+    );
   }
 
   /** Is the message still needed here, given that it is one of this consumer's? */

@@ -74,9 +74,9 @@ export class PendingRing {
     const first = this.seqs[this.head]!;
     if (sequence < first) return -1;
     const guess = sequence - first;
-    if (guess < this.used && this.sequence(guess) === sequence) {
-      return this.isLive(guess) ? guess : -1;
-    }
+    const at = (this.head + guess) & this.mask;
+    if (guess < this.used && this.seqs[at] === sequence)
+      return this.deliveries[at] === 0 ? -1 : guess;
     let low = 0;
     let high = this.used - 1;
     while (low <= high) {
@@ -104,13 +104,15 @@ export class PendingRing {
     if (ms === unsentStampMs) this.unsent++;
   }
 
-  /** Takes an entry out. */
-  remove(slot: number): void {
-    if (this.isUnsent(slot)) this.unsent--;
-    this.deliveries[(this.head + slot) & this.mask] = 0;
-    this.count--;
-    if (this.count === 0) this.clear();
+  /** Takes an entry out, and returns its consumer sequence. */
+  remove(slot: number): number {
+    const at = (this.head + slot) & this.mask;
+    const delivery = this.deliveries[at]!;
+    if (this.stamps[at] === unsentStampMs) this.unsent--;
+    this.deliveries[at] = 0;
+    if (--this.count === 0) this.clear();
     else if (slot === 0) this.dropDead();
+    return delivery;
   }
 
   clear(): void {

@@ -3,48 +3,42 @@
  * the middle costs nothing: its place is skipped later.
  */
 import { LazySet } from '../../../base/lazy-collections.ts';
-export class RedeliveryQueue {
+
+export class RedeliveryQueue extends LazySet<number> {
   private order: number[] = [];
   private at = 0;
-  private readonly members = new LazySet<number>();
 
-  get size(): number {
-    return this.members.size;
-  }
-
-  has(sequence: number): boolean {
-    return this.members.has(sequence);
-  }
-
-  add(sequence: number): void {
-    if (this.members.has(sequence)) return;
-    if (this.order.length > 2 * this.members.size + 64) this.compact();
-    this.members.add(sequence);
+  override add(sequence: number): void {
+    if (this.has(sequence)) return;
+    if (this.order.length > 2 * this.size + 64) this.compact();
+    super.add(sequence);
     this.order.push(sequence);
   }
 
-  delete(sequence: number): void {
-    if (this.members.delete(sequence) && this.members.size === 0) this.clear();
+  override delete(sequence: number): boolean {
+    if (!super.delete(sequence)) return false;
+    if (this.size === 0) this.clear();
+    return true;
   }
 
   /** The next one; 0 when there is none. */
   first(): number {
     while (this.at < this.order.length) {
       const sequence = this.order[this.at]!;
-      if (this.members.has(sequence)) return sequence;
+      if (this.has(sequence)) return sequence;
       this.at++;
     }
     return 0;
   }
 
-  clear(): void {
+  override clear(): void {
     this.order = [];
     this.at = 0;
-    this.members.clear();
+    super.clear();
   }
 
   private compact(): void {
-    this.order = this.order.slice(this.at).filter((sequence) => this.members.has(sequence));
+    this.order = this.order.slice(this.at).filter((sequence) => this.has(sequence));
     this.at = 0;
   }
 }

@@ -11,26 +11,25 @@ export class SkipList {
   private at = 0;
   /** The list stands for everything up to this sequence. */
   private resume = 0;
+  /** The next one. 0: the list is done with. */
+  first = 0;
 
   startAt({ skipList, resume }: StartPosition): void {
     this.sequences = skipList;
     this.at = 0;
     this.resume = resume;
+    this.first = skipList?.[0] ?? 0;
   }
 
   /** The consumer begins elsewhere: nothing comes first any more. */
   clear(): void {
     this.sequences = null;
+    this.first = 0;
   }
 
   /** The last sequence that the list stands for, or 0 without a list. */
   get through(): number {
     return this.sequences === null ? 0 : this.resume;
-  }
-
-  /** 0: the list is done with. */
-  get first(): number {
-    return this.sequences === null ? 0 : this.sequences[this.at]!;
   }
 
   get upcoming(): Upcoming | undefined {
@@ -39,7 +38,9 @@ export class SkipList {
 
   /** The new message that was found is done with. Returns the sequence from which the next one is looked for. */
   pass(sequence: number): number {
-    if (this.sequences === null || ++this.at < this.sequences.length) return sequence + 1;
+    if (this.sequences === null) return sequence + 1;
+    this.first = this.sequences[++this.at] ?? 0;
+    if (this.first > 0) return sequence + 1;
     this.sequences = null;
     return this.resume + 1;
   }

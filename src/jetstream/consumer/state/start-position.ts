@@ -33,10 +33,10 @@ export async function startPosition(of: StartOf): Promise<StartPosition> {
   const { store, config } = of;
   const bySequence = config.opt_start_seq !== undefined && config.opt_start_seq > 0n;
   const asked = Math.min(Number(config.opt_start_seq ?? 0n), Number.MAX_SAFE_INTEGER);
-  const before = store.state().lastSequence;
-  const chosen = bySequence ? asked : await chosenStart(of);
+  const before = store.state();
+  const chosen = bySequence ? asked : await chosenStart(of, before);
   if (typeof chosen !== 'number') {
-    return { sequence: chosen[0]!, skipList: chosen, resume: before };
+    return { sequence: chosen[0]!, skipList: chosen, resume: before.lastSequence };
   }
   const { firstSequence, lastSequence } = store.state();
   let sequence = chosen;
@@ -70,9 +70,11 @@ export async function earliestStartPosition(
 }
 
 /** A sequence, or the last sequences of all subjects. */
-async function chosenStart(of: StartOf): Promise<number | Float64Array> {
+async function chosenStart(
+  of: StartOf,
+  { firstSequence, lastSequence }: ReturnType<StreamStore['state']>,
+): Promise<number | Float64Array> {
   const { store, config, settings } = of;
-  const { firstSequence, lastSequence } = store.state();
   switch (config.deliver_policy) {
     case 'last':
       return settings.filtered ? lastMatch(store, settings.filters) : lastSequence;

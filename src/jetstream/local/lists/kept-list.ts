@@ -41,7 +41,7 @@ export class KeptList implements OverwriteListener {
     this.onEnd = onEnd;
     this.keptFrom = stream.store.state().lastSequence;
     this.snapshot = stream.store.snapshot(filters, this.through);
-    stream.consumers.lists.add(this);
+    stream.consumers.audiences.addList(this);
   }
 
   /** False if this replica was ahead of the list's beginning when it heard of it. */
@@ -91,7 +91,7 @@ export class KeptList implements OverwriteListener {
   }
 
   end(): void {
-    if (!this.stream.consumers.lists.delete(this)) return;
+    if (!this.stream.consumers.audiences.removeList(this)) return;
     this.snapshot.close();
     this.onEnd();
   }

@@ -245,7 +245,9 @@ test('a watch that follows a list without a fault gets every revision', async ()
 test('a replica keeps a limited number of lists, and none for long', async () => {
   const { cluster, writer, members } = await start({ max_msgs_per_subject: 1 });
   const kept = () =>
-    members.map(({ jetstream }) => jetstream!.account('A')!.streams.get('S')!.consumers.lists.size);
+    members.map(
+      ({ jetstream }) => jetstream!.account('A')!.streams.get('S')!.consumers.audiences.lists.size,
+    );
   const create = (name: string) => {
     writer.collect(name);
     const config = { ...watch, ...ofList, deliver_subject: name, filter_subject: 'S.*' };

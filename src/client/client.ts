@@ -30,7 +30,7 @@ import type { AnyClient } from './any-client.ts';
 import { InputCount } from './input-count.ts';
 import { Login } from './login.ts';
 import { printable, quoteSubject } from './quote-subject.ts';
-import { isReservedPublish, isReservedReply } from './reserved.ts';
+import { isReservedPublish, isReservedReply, mayNameReserved } from './reserved.ts';
 import { ClientSubscriptions } from './subscriptions.ts';
 
 /** The state that all clients of a server share. */
@@ -50,12 +50,13 @@ export class Client implements AnyClient, ClientOperations, StreamHandler {
   awaitingAuth = false;
   suspended = false;
   private readonly interestPace = new InterestPace();
-  /** It is suspended for a stream that cannot keep up, or by `paceInterest`. That ends when the client leaves. */
+  /** It is suspended for a stream that cannot keep up, or by `interestPace`. That ends when the client leaves. */
   private isPaused = false;
   traceIn = false;
   private readonly input: InputCount;
-  /** The match result of the last subject published to. */
+  /** The match result of the last subject published to. If the one before was the same, the next is likely to be. */
   private lastMatched: MatchResult | null = null;
+  private repeatsSubject = false;
 
   constructor(connection: Connection, context: ClientContext) {
     this.connection = connection;
@@ -70,7 +71,7 @@ export class Client implements AnyClient, ClientOperations, StreamHandler {
   }
 
   get closed(): boolean {
-    return this.connection.closed || this.connection.doomed;
+    return this.connection.doomed;
   }
 
   get maxConnectLine(): number {
@@ -79,14 +80,6 @@ export class Client implements AnyClient, ClientOperations, StreamHandler {
 
   get maxControlLine(): number {
     return this.connection.host.options.maxControlLine;
-  }
-
-  get maxPayload(): number {
-    return this.connection.maxPayload;
-  }
-
-  get headers(): boolean {
-    return this.connection.headers;
   }
 
   /** Bytes held between chunks, for limits and tests. */
@@ -98,7 +91,7 @@ export class Client implements AnyClient, ClientOperations, StreamHandler {
 
   onBytes(count: number): void {
     const { connection } = this;
-    if (this.closed) return;
+    if (connection.doomed) return;
     const { deliverer } = this.context;
     deliverer.nowMs = connection.host.clock.nowMs();
     deliverer.source = this.input;
@@ -107,7 +100,7 @@ export class Client implements AnyClient, ClientOperations, StreamHandler {
     // has acknowledgements to send.
     connection.host.flushQueue.noteInput();
     if (this.suspended) this.login.pauseIfMuchWaits();
-    this.input.count();
+    this.input.count(deliverer.nowMs);
     deliverer.source = null;
   }
 
@@ -133,9 +126,10 @@ export class Client implements AnyClient, ClientOperations, StreamHandler {
   }
 
   parseKept(): void {
-    this.context.deliverer.nowMs = this.connection.host.clock.nowMs();
+    const { deliverer } = this.context;
+    deliverer.nowMs = this.connection.host.clock.nowMs();
     this.parser.resume();
-    this.input.count();
+    this.input.count(deliverer.nowMs);
   }
 
   onInfo(buffer: Buffer, start: number, end: number): void {
@@ -208,17 +202,19 @@ export class Client implements AnyClient, ClientOperations, StreamHandler {
   // ---- SUB, UNSUB ----
 
   onSub(buffer: Buffer, start: number, end: number): void {
-    if (this.subscriptions.processSub(buffer.latin1Slice(start, end))) this.paceInterest();
+    if (this.subscriptions.processSub(buffer.latin1Slice(start, end))) this.onInterestChanged();
     else this.onMalformed('processSub', 'Parse Error', buffer, start, end);
   }
 
   onUnsub(buffer: Buffer, start: number, end: number): void {
-    if (this.subscriptions.processUnsub(buffer.latin1Slice(start, end))) this.paceInterest();
+    if (this.subscriptions.processUnsub(buffer.latin1Slice(start, end))) this.onInterestChanged();
     else this.onMalformed('processUnsub', 'Parse Error', buffer, start, end);
   }
 
-  private paceInterest(): void {
-    if (!this.closed && this.interestPace.isDue(this.connection.account.sublist))
+  private onInterestChanged(): void {
+    this.input.hasChangedInterest = true;
+    const { sublist } = this.connection.account;
+    if (sublist.watcherCount > 0 && this.interestPace.isDue(sublist) && !this.closed)
       this.suspend()?.();
   }
 
@@ -278,7 +274,7 @@ export class Client implements AnyClient, ClientOperations, StreamHandler {
     deliverer.source = this.input;
     this.onMessage(msg);
     host.flushQueue.noteInput();
-    this.input.count();
+    this.input.count(deliverer.nowMs);
     deliverer.source = null;
   }
 
@@ -290,7 +286,8 @@ export class Client implements AnyClient, ClientOperations, StreamHandler {
       msg = this.mapSubject(inbound);
     }
     if (this.traceIn) tracePayload(connection, msg, '<<-');
-    if (this.mayPublish(msg)) {
+    const isFree = connection.permissions === undefined && !mayNameReserved(msg);
+    if (isFree || this.mayPublish(msg)) {
       if (connection.verbose) connection.sendOk();
       if (connection.guard === null || connection.guard.admits(msg, this)) this.sendAdmitted(msg);
     }
@@ -301,19 +298,16 @@ export class Client implements AnyClient, ClientOperations, StreamHandler {
     const { connection } = this;
     if (connection.measured !== null) this.tellHalf(msg);
     if (connection.waysBack !== null && this.answer(msg)) return;
-    let matched = this.lastMatched;
-    if (
-      matched === null ||
-      matched.dead ||
-      !matched.matches(msg.buffer, msg.subjectStart, msg.subjectEnd)
-    ) {
-      matched = connection.account.sublist.match(msg.buffer, msg.subjectStart, msg.subjectEnd);
-      if (!matched.dead) this.lastMatched = matched;
+    const { buffer, subjectStart, subjectEnd } = msg;
+    let matched = this.repeatsSubject ? this.lastMatched : null;
+    if (matched === null || matched.dead || !matched.matches(buffer, subjectStart, subjectEnd)) {
+      matched = connection.account.sublist.match(buffer, subjectStart, subjectEnd);
+      if (!matched.dead) {
+        this.repeatsSubject = matched === this.lastMatched;
+        this.lastMatched = matched;
+      }
     }
-    const { deliverer } = this.context;
-    const delivered = deliverer.reaches(matched)
-      ? deliverer.deliver(connection, connection.account, matched, msg)
-      : 0;
+    const delivered = this.context.deliverer.deliver(connection, connection.account, matched, msg);
     if (delivered === 0 && connection.options.no_responders && msg.hasReply) {
       this.sendNoResponders(msg);
     }

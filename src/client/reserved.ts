@@ -1,11 +1,18 @@
 /**
  * Hot: subjects that belong to the servers: those that nats-server reserves, and the closed rows of
- * subject/internal-subjects.ts. Almost every subject is sorted out by its first byte.
+ * subject/internal-subjects.ts. Almost every message is sorted out by two bytes of each of its subjects.
  */
-import { findInternal, isClosed } from '../subject/find-internal.ts';
+import { beginnings, findInternal, isClosed } from '../subject/find-internal.ts';
+import type { InboundMsg } from '../wire/inbound-msg.ts';
 
-const underscore = 0x5f;
 const dollar = 0x24;
+const letterG = 0x47;
+const letterN = 0x4e;
+
+/** False: neither its subject nor its reply subject is reserved. */
+export function mayNameReserved({ view, subjectStart, replyStart }: InboundMsg): boolean {
+  return (beginnings[view.getUint16(subjectStart)]! | beginnings[view.getUint16(replyStart)]!) > 0;
+}
 
 /** Starts with the prefix and has `more` bytes behind it. */
 function startsWith(
@@ -29,11 +36,12 @@ export function isReservedPublish(
   end: number,
   inSystemAccount: boolean,
 ): boolean {
-  const first = buffer[start];
-  if (first !== underscore && first !== dollar) return false;
-  if (startsWith(buffer, start, end, first === dollar ? '$GR.' : '_GR_.')) return true;
+  const second = buffer[start + 1];
+  const gateways = buffer[start] === dollar ? '$GR.' : '_GR_.';
+  if (second === letterG && startsWith(buffer, start, end, gateways)) return true;
   if (inSystemAccount) return false;
-  return startsWith(buffer, start, end, '$NRG.', 0) || isClosed(findInternal(buffer, start, end));
+  if (second === letterN && startsWith(buffer, start, end, '$NRG.', 0)) return true;
+  return isClosed(findInternal(buffer, start, end));
 }
 
 /** A client may not choose replies of service imports, JetStream or gateways, nor a subject that is closed to it. */
@@ -43,11 +51,9 @@ export function isReservedReply(
   end: number,
   inSystemAccount: boolean,
 ): boolean {
-  const first = buffer[start];
-  if (first === underscore) {
+  if (end - start < 2 || beginnings[256 * buffer[start]! + buffer[start + 1]!] === 0) return false;
+  if (buffer[start] !== dollar)
     return startsWith(buffer, start, end, '_R_.', 0) || startsWith(buffer, start, end, '_GR_.');
-  }
-  if (first !== dollar) return false;
   if (startsWith(buffer, start, end, '$JS.') || startsWith(buffer, start, end, '$GR.')) return true;
   return !inSystemAccount && isClosed(findInternal(buffer, start, end));
 }

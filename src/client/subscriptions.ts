@@ -10,7 +10,7 @@ import type { Connection } from '../connection/connection.ts';
 import { leaveInTurns } from '../subject/leave-in-turns.ts';
 import { InvalidSubjectError } from '../subject/sublist.ts';
 import { Subscription, type SubscriptionFilter } from '../subject/subscription.ts';
-import { parseSize } from '../wire/client-parser.ts';
+import { parseSize } from '../wire/message-arguments.ts';
 import { protocolErrors, quotedErrors } from '../wire/protocol-errors.ts';
 import { quoteSubject } from './quote-subject.ts';
 
@@ -32,8 +32,7 @@ export class ClientSubscriptions {
 
   private subscribe(subject: string, queue: string, sid: string): void {
     const { connection } = this;
-    const { options, clock } = connection.host;
-    connection.noteInput(clock.nowMs());
+    const { options } = connection.host;
     if (!clientMaySubscribe(connection.permissions, subject, queue)) {
       connection.sendErr(quotedErrors.subscribe(subject, queue));
       const group = queue === '' ? '' : ` Queue: ${quoteSubject(queue)},`;
@@ -85,7 +84,6 @@ export class ClientSubscriptions {
     const { connection } = this;
     const args = splitArguments(line);
     if (args.length !== 1 && args.length !== 2) return false;
-    connection.noteInput(connection.host.clock.nowMs());
     const max =
       args.length === 1 ? 0 : parseSize(Buffer.from(args[1]!, 'latin1'), 0, args[1]!.length);
     const sub = connection.subs.get(args[0]!);

@@ -13,7 +13,6 @@ import type { Connection } from '../connection/connection.ts';
 import { connectionKinds } from '../connection/kinds.ts';
 import { peerLineFactor } from '../connection/link.ts';
 import { refuseLogin } from '../connection/login-result.ts';
-import { mayBeMarked } from '../deliver/holds.ts';
 import { hideReplyWay } from '../deliver/reply-way.ts';
 import { traceArrival } from '../deliver/trace.ts';
 import { mayBeTraced, startTrace } from '../deliver/trace-request.ts';
@@ -65,7 +64,7 @@ export abstract class Peer implements StreamHandler, PeerOperations {
   }
 
   get closed(): boolean {
-    return this.connection.closed || this.connection.doomed;
+    return this.connection.doomed;
   }
 
   /** Largest message, header and payload. */
@@ -317,8 +316,6 @@ export abstract class Peer implements StreamHandler, PeerOperations {
     const { beyond } = deliverer;
     if (beyond?.receive(this.connection, account, msg)) return;
     const matched = account.sublist.match(msg.buffer, msg.subjectStart, msg.subjectEnd);
-    // A released message has to be counted if its stream is gone.
-    if (!deliverer.reaches(matched) && !mayBeMarked(msg)) return;
     hideReplyWay(msg);
     revealSubject(msg);
     deliverer.deliver(this.connection, account, matched, msg);

@@ -83,7 +83,7 @@ export class Connection {
   verbose = true;
   trace = false;
   closed = false;
-  /** A close is due at the end of the turn; nothing is delivered any more. */
+  /** It is closed, or will be at the end of the turn. Nothing is read or delivered any more. */
   doomed = false;
   closeReason: CloseReason | undefined;
   connectReceived = false;
@@ -411,7 +411,7 @@ export class Connection {
   // ---- OutboundEvents ----
 
   onPendingExceeded(pending: number): void {
-    if (this.closed || this.doomed) return;
+    if (this.doomed) return;
     this.noteSlowConsumer();
     this.logNotice(
       `Slow Consumer Detected: MaxPending of ${this.outbound.maxPending} Exceeded (pending ${pending})`,
@@ -497,7 +497,7 @@ export class Connection {
 
   close(reason: CloseReason): void {
     if (this.closed) return;
-    this.closed = true;
+    this.closed = this.doomed = true;
     this.closeReason = reason;
     this.stopMs = this.host.clock.nowMs();
     this.clearAuthTimer();

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { Aftermath } from './aftermath.ts';
 
 test('what comes behind an action that throws is run the next time, in order', () => {
-  const aftermath = new Aftermath(() => {});
+  const aftermath = new Aftermath();
   const done: string[] = [];
   aftermath.add(() => done.push('before'));
   aftermath.add(() => {

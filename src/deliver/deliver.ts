@@ -19,7 +19,7 @@ import type { ServerCounters } from '../connection/connection-host.ts';
 import { fitsPeerLine } from '../connection/link.ts';
 import { returnBuffer } from '../connection/out-buffer.ts';
 import type { Random } from '../platform/clock.ts';
-import type { MatchResult, Members } from '../subject/match-result.ts';
+import { type MatchResult, type Members, newScratch } from '../subject/match-result.ts';
 import { isRenamedToClosed } from '../subject/reserved-destination.ts';
 import {
   type ImportedSubject,
@@ -96,7 +96,9 @@ export class Deliverer implements Courier {
   readonly uncheckedServers = new UncheckedServers();
   readonly gate = new InternalGate();
   private readonly forwarder: Forwarder;
-  private readonly aftermath: Aftermath;
+  private readonly aftermath = new Aftermath();
+  /** Scratch results for `deliverUncached`, which may be called in the middle of itself. */
+  private readonly scratches: MatchResult[] = [];
   /** Fan-outs in progress: imported services deliver inside a delivery. */
   private depth = 0;
   /** Receivers of the current fan-out that count as interest but not as traffic. */
@@ -110,7 +112,7 @@ export class Deliverer implements Courier {
   /** Publishes traces; wired with the system account, without one nothing is traced. */
   traces: TracePublisher | null = null;
   /** The connection whose input is being parsed. `count` brings its counters up to date for immediate readers. */
-  source: { count(): void } | null = null;
+  source: { count(nowMs: number): void } | null = null;
   /** Wall clock of this chunk of input: platform calls once per turn, not per message. */
   nowMs = 0;
   /** `no_fast_producer_stall`: messages for a stalled receiver are dropped instead. */
@@ -121,7 +123,6 @@ export class Deliverer implements Courier {
     this.counters = counters;
     this.events = events;
     this.forwarder = new Forwarder(random, this);
-    this.aftermath = new Aftermath((connection, sub) => events.onAutoUnsubscribe(connection, sub));
   }
 
   /**
@@ -134,6 +135,8 @@ export class Deliverer implements Courier {
     matched: MatchResult,
     msg: InboundMsg,
   ): number {
+    // A released message has to be counted even if its stream is gone.
+    if (matched.plain.subs.length === 0 && !this.reaches(matched) && !mayBeMarked(msg)) return 0;
     const admission = this.gate.check(from, account, msg);
     if (admission === 'refused') return 0;
     const foreign = admission === 'foreign' ? this.gate.reachOfForeign(account) : undefined;
@@ -189,20 +192,24 @@ export class Deliverer implements Courier {
     msg: InboundMsg,
     foreign: ForeignReach | undefined,
   ): number {
-    const isForHere = foreign === undefined || foreign.isForHere;
-    let count = 0;
-    this.depth++;
-    const uncounted = this.uncounted;
+    const { plain, groups } = matched;
+    const { uncounted } = this;
     this.uncounted = 0;
-    const plain = matched.plain;
-    if (plain.subs.length > 0 && isForHere)
-      count = this.deliverPlain(from, account, matched, plain, msg);
-    const groups = matched.groups;
+    this.depth++;
+    const canonical = msg.tailStart >= 0 && !matched.dead;
+    if (canonical && plain.stale) plain.rebuild(matched.bytes);
+    let count = 0;
+    for (let i = foreign?.isForHere === false ? -1 : plain.subs.length - 1; i >= 0; i--) {
+      const sub = plain.subs[i]!;
+      if (sub.role !== roles.client && sub.role !== roles.imported) {
+        if (this.deliverInside(from, account, sub, msg)) this.uncounted++;
+      } else if (this.trace !== null) {
+        if (this.deliverTraced(from, plain, i, msg, canonical) === 'sent') count++;
+      } else if (this.deliverTo(from, plain, i, msg, canonical)) count++;
+    }
     const near = matched.remoteCount === 0 && this.beyond === null && (from === null || !from.link);
-    if (near) {
-      for (let i = groups.length - 1; i >= 0; i--) {
-        if (this.deliverToGroup(from, account, groups[i]!.members, msg)) count++;
-      }
+    for (let i = near ? groups.length - 1 : -1; i >= 0; i--) {
+      if (this.deliverToGroup(from, account, groups[i]!.members, msg)) count++;
     }
     if (count > 0) this.countDeliveries(account, count, msg.size * count);
     const isWide = groups.length > 0 || matched.remoteCount > 0 || this.beyond !== null;
@@ -381,27 +388,6 @@ export class Deliverer implements Courier {
     account.traffic.outBytes += bytes;
   }
 
-  private deliverPlain(
-    from: Connection | null,
-    account: Account,
-    matched: MatchResult,
-    members: Members,
-    msg: InboundMsg,
-  ): number {
-    const canonical = msg.tailStart >= 0 && !matched.dead;
-    if (canonical && members.stale) members.rebuild(matched.bytes);
-    let count = 0;
-    for (let i = members.subs.length - 1; i >= 0; i--) {
-      const { role } = members.subs[i]!;
-      if (role === roles.client || role === roles.imported) {
-        if (this.trace !== null) {
-          if (this.deliverTraced(from, members, i, msg, canonical) === 'sent') count++;
-        } else if (this.deliverTo(from, members, i, msg, canonical)) count++;
-      } else if (this.deliverInside(from, account, members.subs[i]!, msg)) this.uncounted++;
-    }
-    return count;
-  }
-
   /**
    * One random member; when it cannot take the message, the next ones are tried. A group has no prepared runs, because each change
    * of its members would encode them all again.
@@ -523,7 +509,7 @@ export class Deliverer implements Courier {
     to.lastActivityMs = this.nowMs;
     if (to.responses !== undefined && msg.hasReply) to.responses.onDelivered(msg.reply());
     if (msg.replyWay > 0) this.noteWayBack(to, msg);
-    if (msg.hasReply && from !== null && from.link !== null && isMeasured(msg)) {
+    if (from !== null && from.link !== null && msg.hasReply && isMeasured(msg)) {
       noteRequest(to, msg, this.nowMs);
     }
     if (to.trace) traceDelivery(to, sub, msg);
@@ -602,7 +588,9 @@ export class Deliverer implements Courier {
     if (this.depth === 1) this.events.onAutoUnsubscribe(to, sub);
     else {
       sub.filter = nothingMore;
-      this.aftermath.finish(to, sub);
+      this.aftermath.addDrop(() => {
+        if (!sub.closed) this.events.onAutoUnsubscribe(to, sub);
+      });
     }
   }
 
@@ -662,12 +650,13 @@ export class Deliverer implements Courier {
       const way = waysBack.find(msg.destination(), this.nowMs);
       if (way !== '') return this.respond(null, account, msg, way) ? 1 : 0;
     }
+    const scratch = this.scratches.pop() ?? newScratch();
     const matched =
       msg.toEnd > msg.toStart
-        ? sublist.matchUncached(msg.buffer, msg.toStart, msg.toEnd)
-        : sublist.matchUncached(msg.buffer, msg.subjectStart, msg.subjectEnd);
-    const count = this.reaches(matched) ? this.deliver(from, account, matched, msg) : 0;
-    sublist.release(matched);
+        ? sublist.match(msg.buffer, msg.toStart, msg.toEnd, scratch)
+        : sublist.match(msg.buffer, msg.subjectStart, msg.subjectEnd, scratch);
+    const count = this.deliver(from, account, matched, msg);
+    this.scratches.push(scratch);
     return count;
   }
 
@@ -706,7 +695,7 @@ export class Deliverer implements Courier {
   /** Called when all receivers have the message. */
   private settle(): void {
     if (this.aftermath.running) return;
-    this.source?.count();
+    this.source?.count(this.nowMs);
     this.aftermath.run();
   }
 }

@@ -13,7 +13,7 @@ import { earlyFlush } from '../connection/outbound.ts';
 import type { Subscription } from '../subject/subscription.ts';
 import type { InboundMsg } from '../wire/inbound-msg.ts';
 import { copyShort } from './copy.ts';
-import { copyPart, copyRange, copyTail } from './encode.ts';
+import { copyPart, copyRange } from './encode.ts';
 import { writeDecimal } from './numbered-reply.ts';
 
 const letterH = 0x48;
@@ -81,7 +81,7 @@ export function appendForwarded(
   } else {
     msg.buffer.copy(buffer, pos, msg.subjectStart, msg.subjectEnd);
     buffer[pos + subjectLength - 1] = space;
-    copyTail(out, pos + subjectLength, msg, tailLength);
+    copyRange(out, pos + subjectLength, msg, msg.tailStart, tailLength);
   }
   finish(out, pos + subjectLength + tailLength);
 }

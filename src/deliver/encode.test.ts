@@ -46,12 +46,10 @@ function withMessage(published: Published, use: (msg: InboundMsg) => void): void
   const nothing = () => assert.fail('not an operation of this stream');
   const parser = new ClientParser({
     awaitingAuth: false,
-    closed: false,
+    connection: { doomed: false, headers: true },
     suspended: false,
     maxConnectLine: 4096,
     maxControlLine: 4096,
-    maxPayload: -1,
-    headers: true,
     traceIn: false,
     onGate: () => true,
     onConnect: nothing,

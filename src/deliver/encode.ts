@@ -41,7 +41,7 @@ export function appendCanonical(
   pos += 4;
   copyShort(view, pos, members.runsView, runStart, runLength);
   pos += runLength;
-  copyTail(out, pos, msg, tailLength);
+  copyRange(out, pos, msg, msg.tailStart, tailLength);
   out.pos = pos + tailLength;
   if (!out.dirty) out.markDirty();
   if (out.pos >= earlyFlush) out.flush();
@@ -64,15 +64,10 @@ export function appendOnce(out: Outbound, sid: string, msg: InboundMsg): void {
   // Calls into the runtime cost more than a few characters.
   for (let i = 0; i < sid.length; i++) buffer[pos++] = sid.charCodeAt(i);
   buffer[pos++] = space;
-  copyTail(out, pos, msg, tailLength);
+  copyRange(out, pos, msg, msg.tailStart, tailLength);
   out.pos = pos + tailLength;
   if (!out.dirty) out.markDirty();
   if (out.pos >= earlyFlush) out.flush();
-}
-
-/** Copies the tail of the inbound message to `pos`. */
-export function copyTail(out: Outbound, pos: number, msg: InboundMsg, length: number): void {
-  copyRange(out, pos, msg, msg.tailStart, length);
 }
 
 /** Copies a part of the inbound message to `pos`, in the arena when both ends lie there. */

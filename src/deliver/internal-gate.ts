@@ -12,12 +12,7 @@
 import type { Account } from '../account/account.ts';
 import { goQuote } from '../base/go-quote.ts';
 import { type Connection, connectionKinds } from '../connection/connection.ts';
-import {
-  findInternal,
-  isClosed,
-  mayBeClosedToMembers,
-  mayBeInternal,
-} from '../subject/find-internal.ts';
+import { beginnings, findInternal, isClosed, mayBe } from '../subject/find-internal.ts';
 import { type InternalSubject, marks } from '../subject/internal-subjects.ts';
 import type { Subscription } from '../subject/subscription.ts';
 import type { InboundMsg } from '../wire/inbound-msg.ts';
@@ -73,7 +68,22 @@ export class InternalGate {
 
   /** `from` is null for a message of this server. It may take marks out of the subjects of `msg`. */
   check(from: Connection | null, account: Account, msg: InboundMsg): Admission {
-    if (!needsCheck(from, account, msg)) return 'admitted';
+    // In its own account a client's message was checked when it came in, with its reply subject.
+    if (from !== null && from.link === null)
+      return account === from.account ? 'admitted' : this.judge(from, account, msg);
+    const { view, subjectStart, toStart, toEnd, replyStart, replyEnd } = msg;
+    const mayBeForeign = from?.kind === connectionKinds.leaf || msg.queuesEnd > msg.queuesStart;
+    const concern = mayBeForeign ? mayBe.internal : mayBe.closedToMembers;
+    let found =
+      toEnd > toStart
+        ? beginnings[view.getUint16(toStart)]!
+        : beginnings[view.getUint16(subjectStart)]! & concern;
+    if (from !== null && replyEnd > replyStart)
+      found |= beginnings[view.getUint16(replyStart)]! & concern;
+    return found === 0 ? 'admitted' : this.judge(from, account, msg);
+  }
+
+  private judge(from: Connection | null, account: Account, msg: InboundMsg): Admission {
     if (from === null) return admittedIf(this.admitsOwn(msg));
     const admission = isOperator(from, account) ? 'admitted' : this.checkFrom(from, msg);
     if (admission === 'refused') this.log(from, msg);
@@ -136,17 +146,6 @@ function isOpenToLeaf(row: Row): boolean {
 
 export function isMarkedForeign(msg: InboundMsg): boolean {
   return (msg.queueNames ?? msg.queues()).includes(foreignQueue);
-}
-
-function needsCheck(from: Connection | null, account: Account, msg: InboundMsg): boolean {
-  const { buffer, subjectStart, subjectEnd, toStart, toEnd, replyStart, replyEnd } = msg;
-  // In its own account a client's message was checked when it came in, with its reply subject.
-  if (from !== null && from.link === null) return account !== from.account;
-  const mayBeForeign = from?.kind === connectionKinds.leaf || msg.queuesEnd > msg.queuesStart;
-  const mayConcern = mayBeForeign ? mayBeInternal : mayBeClosedToMembers;
-  if (from !== null && mayConcern(buffer, replyStart, replyEnd)) return true;
-  if (toEnd > toStart) return mayBeInternal(buffer, toStart, toEnd);
-  return mayConcern(buffer, subjectStart, subjectEnd);
 }
 
 /** Routes and gateways belong to no account. What others send into the system account was exported to them. */

@@ -5,15 +5,14 @@
  * consumers.
  *
  * The usual receiver is one client's plain subscription: its line is written straight into its outbound
- * buffer, and it is remembered until a subscription of the account comes or goes. Everything else (imports, services, queue groups, internal subscriptions) takes the general
- * way through an InboundMsg.
+ * buffer. Everything else (imports, services, queue groups, internal subscriptions) goes through an InboundMsg.
  */
 
 import type { Account } from '../account/account.ts';
 import type { Connection } from '../connection/connection.ts';
 import { earlyFlush } from '../connection/outbound.ts';
 import type { StoredMsg } from '../store/stored-msg.ts';
-import type { MatchResult } from '../subject/match-result.ts';
+import { type MatchResult, newScratch } from '../subject/match-result.ts';
 import { roles, type Subscription } from '../subject/subscription.ts';
 import type { InboundMsg } from '../wire/inbound-msg.ts';
 import { borrowMsg, returnMsg } from './build-msg.ts';
@@ -29,7 +28,7 @@ const lineSlack = 64;
 const wayBack = '_R_.';
 /** The most accounts that a request may have passed through. */
 const depthMax = 10;
-/** The most receivers that are remembered. */
+/** The most match results that are remembered. */
 const knownMax = 1024;
 const msgWord = 0x4d534720;
 const empty = Buffer.alloc(0);
@@ -52,16 +51,13 @@ export class StoredDelivery {
   /** Accounts that requests came from. */
   private readonly others = new Map<Account, StoredDelivery>();
   private depth = 0;
-  private last: { to: string; bytes: Buffer; matched: MatchResult | null } = {
-    to: '',
-    bytes: empty,
-    matched: null,
-  };
-  /** Undefined before its first use, and during each. */
+  /** Results of the sublist's cache, by their subjects. The sublist keeps each up to date until it is dead. */
+  private readonly known = new Map<string, MatchResult>();
+  /** The last result, which is valid while the sublist has had no more changes. A batch needs no place in the cache for its inbox. */
+  private readonly last = { to: '', changes: -1, matched: null as MatchResult | null };
+  /** These two are undefined before their first use, and while a delivery has them. */
+  private scratch: MatchResult | undefined;
   private spare: StoredAsInbound | undefined;
-  private readonly known = new Map<string, Subscription>();
-  private knownInserts = -1;
-  private knownRemoves = -1;
   private readonly source = new CopySource();
 
   constructor(deliverer: Deliverer, account: Account) {
@@ -80,7 +76,6 @@ export class StoredDelivery {
   deliver(to: string, msg: StoredMsg, reply: string | NumberedReply, given?: Shown): number {
     const shown = this.deliverer.doubtsStoredSenders ? withoutSender(msg, given) : given;
     this.hasBackPressure = false;
-    const { sublist } = this.account;
     if (to.startsWith(wayBack) && !isOfOtherServer(this.deliverer, this.account, to)) {
       return this.deliverBack(to, msg, reply, shown);
     }
@@ -89,30 +84,31 @@ export class StoredDelivery {
       const way = waysBack.find(to, this.deliverer.nowMs);
       if (way !== '') return this.respond(to, way, msg, String(reply), shown);
     }
-    const known = this.knownSingle(to);
-    if (known !== null && this.isPlain(known, msg, reply, shown)) {
-      return this.append(known, to, msg, reply, shown);
-    }
     const matched = this.match(to);
-    let count = 0;
-    if (this.deliverer.reaches(matched)) {
-      const single = this.singleReceiver(matched);
-      if (single !== null && this.isPlain(single, msg, reply, shown)) {
-        this.remember(to, single);
-        count = this.append(single, to, msg, reply, shown);
-      } else count = this.deliverGenerally(to, matched, msg, reply, shown);
-    }
-    sublist.release(matched);
-    return count;
+    const { plain, groups, remoteCount } = matched;
+    const isSingle = plain.subs.length === 1 && groups.length + remoteCount === 0;
+    if (isSingle && this.deliverer.beyond === null && isPlain(plain.subs[0]!, msg, reply, shown))
+      return this.append(plain.subs[0]!, to, msg, reply, shown);
+    return this.deliverer.reaches(matched)
+      ? this.deliverGenerally(to, matched, msg, reply, shown)
+      : 0;
   }
 
-  /** The caller must release the result. A cached result stays valid until it is dead. */
   private match(to: string): MatchResult {
-    if (to !== this.last.to) this.last = { to, bytes: Buffer.from(to, 'latin1'), matched: null };
-    const { last } = this;
-    if (last.matched === null || last.matched.dead)
-      last.matched = this.account.sublist.matchUncached(last.bytes, 0, last.bytes.length);
-    return last.matched;
+    const { last, known } = this;
+    const { sublist } = this.account;
+    const changes = sublist.inserts + sublist.removes;
+    if (to === last.to && changes === last.changes) return last.matched!;
+    let matched = known.get(to);
+    if (matched === undefined || matched.dead) {
+      matched = sublist.matchString(to, (this.scratch ??= newScratch()));
+      if (known.size >= knownMax) known.clear();
+      if (!matched.dead) known.set(to, matched);
+    }
+    last.to = to;
+    last.changes = changes;
+    last.matched = matched;
+    return matched;
   }
 
   /** Delivers to a requester in another cluster. */
@@ -150,46 +146,6 @@ export class StoredDelivery {
     if (count === 0 || once) response.owner.giveUp(response, 'noDelivery');
     else response.owner.renew(response);
     return count;
-  }
-
-  /** The only subscriber of `to`, if it is cached and no subscription was added or removed since. */
-  private knownSingle(to: string): Subscription | null {
-    const { inserts, removes } = this.account.sublist;
-    if (inserts !== this.knownInserts || removes !== this.knownRemoves) {
-      this.known.clear();
-      this.knownInserts = inserts;
-      this.knownRemoves = removes;
-      return null;
-    }
-    return this.known.get(to) ?? null;
-  }
-
-  private remember(to: string, single: Subscription): void {
-    if (this.known.size >= knownMax) this.known.clear();
-    this.known.set(to, single);
-  }
-
-  /** The one plain subscription that listens; null when there is another case. */
-  private singleReceiver(matched: MatchResult): Subscription | null {
-    if (matched.size !== 1 || matched.plain.subs.length !== 1) return null;
-    if (this.deliverer.beyond !== null) return null;
-    return matched.plain.subs[0]!;
-  }
-
-  /** A client's subscription that needs nothing special. */
-  private isPlain(
-    sub: Subscription,
-    msg: StoredMsg,
-    reply: string | NumberedReply,
-    shown: Shown | undefined,
-  ): boolean {
-    if (sub.role !== roles.client || sub.max > 0) return false;
-    if (sub.filter !== null && !sub.filter.passesStored?.(msg, reply)) return false;
-    const to = sub.owner as Connection;
-    if (to.outbound.closed || to.responses !== undefined || to.trace || to.dialect !== null)
-      return false;
-    const withHeader = shown?.header !== undefined || msg.headerEnd > msg.headerStart;
-    return !withHeader || to.headers;
   }
 
   private append(
@@ -263,12 +219,13 @@ export class StoredDelivery {
     reply: string | NumberedReply,
     shown: Shown | undefined,
   ): number {
-    const spare = this.spare ?? new StoredAsInbound();
-    this.spare = undefined;
+    const { scratch, spare = new StoredAsInbound() } = this;
+    this.scratch = this.spare = undefined;
     const plain = shown === undefined ? spare.of(to, msg, reply, this.source) : undefined;
     const inbound = plain ?? messageOf(to, msg, String(reply), shown);
     const count = this.deliverer.deliver(null, this.account, matched, inbound);
     if (plain === undefined) returnMsg(inbound);
+    this.scratch = scratch;
     this.spare = spare;
     for (const { owner } of matched.remotes) {
       if ((owner as Connection).outbound.crowded) this.hasBackPressure = true;
@@ -280,6 +237,22 @@ export class StoredDelivery {
     }
     return count;
   }
+}
+
+/** A client's subscription that needs nothing special. */
+function isPlain(
+  sub: Subscription,
+  msg: StoredMsg,
+  reply: string | NumberedReply,
+  shown: Shown | undefined,
+): boolean {
+  if (sub.role !== roles.client || sub.max > 0) return false;
+  if (sub.filter !== null && !sub.filter.passesStored?.(msg, reply)) return false;
+  const to = sub.owner as Connection;
+  if (to.outbound.closed || to.responses !== undefined || to.trace || to.dialect !== null)
+    return false;
+  const withHeader = shown?.header !== undefined || msg.headerEnd > msg.headerStart;
+  return !withHeader || to.headers;
 }
 
 function withoutSender(msg: StoredMsg, shown: Shown | undefined): Shown | undefined {

@@ -20,11 +20,19 @@ export interface TraceStart {
   readonly denied?: string;
 }
 
-const interesting = /\r\n(?:Nats-Trace-Dest|traceparent)[^\r:]*:/i;
+/** Letters as big-endian numbers, and what turns four of them into lower case. */
+const [trac, epar, eDe] = ['trac', 'epar', 'e-de'].map((text) => Buffer.from(text).readInt32BE());
+const lowerCase = 0x2020_2020;
 
-/** A look at the header that spares most messages the rest. */
-export function mayBeTraced(msg: InboundMsg): boolean {
-  return interesting.test(headerText(msg, msg.end));
+/** Hot: whether a line of the header may be `Nats-Trace-Dest` or `traceparent`. This spares most messages the rest. */
+export function mayBeTraced({ buffer, view, payloadStart, headerSize }: InboundMsg): boolean {
+  for (let at = payloadStart, end = payloadStart + headerSize - 13; at < end; at++) {
+    if (buffer[at] !== 0x0a) continue;
+    const name = (view.getInt32(at + 1) | lowerCase) === trac ? at + 1 : at + 1 + 'Nats-'.length;
+    const rest = view.getInt32(name + 4) | lowerCase;
+    if ((view.getInt32(name) | lowerCase) === trac && (rest === epar || rest === eDe)) return true;
+  }
+  return false;
 }
 
 function headerText({ buffer, payloadStart, headerSize }: InboundMsg, end: number): string {
@@ -73,7 +81,7 @@ export function traceRefused(
   msg: InboundMsg,
   error: string,
 ): MessageTrace | null {
-  if (msg.headerSize <= 0 || !interesting.test(headerText(msg, msg.arrivedEnd))) return null;
+  if (msg.headerSize <= 0) return null;
   const { trace } = startTrace({ connection, account: connection.account }, msg, msg.arrivedEnd);
   trace?.refuse(error);
   return trace;

@@ -119,19 +119,26 @@ export class HttpClient extends Client implements Dialect {
   }
 
   tooLarge(): HttpError {
-    return new HttpError(413, `the message exceeds max_payload, ${this.maxPayload} bytes`);
+    return new HttpError(
+      413,
+      `the message exceeds max_payload, ${this.connection.maxPayload} bytes`,
+    );
   }
 
   /** Returns a function that unsubscribes. Subject and queue must not contain white space. */
   subscribe(subject: string, queue: string, receiver: Receiver): () => void {
+    const { connection } = this;
     this.checkLine(subject, queue);
     const sid = String(++this.lastSid);
     const line = `${subject} ${queue} ${sid}`;
-    if (this.traceIn) this.connection.traceIn('SUB', line);
+    if (this.traceIn) connection.traceIn('SUB', line);
     this.receivers.set(sid, receiver);
     const unsubscribe = (): void => {
-      if (this.receivers.delete(sid)) this.subscriptions.processUnsub(sid);
+      if (!this.receivers.delete(sid)) return;
+      this.subscriptions.processUnsub(sid);
+      connection.noteInput(connection.host.clock.nowMs());
     };
+    connection.noteInput(connection.host.clock.nowMs());
     try {
       this.perform(() => this.subscriptions.processSub(line));
     } catch (error) {

@@ -93,7 +93,7 @@ export class MqttClient implements AnyClient, Channel, Dialect, PacketTarget, St
   }
 
   get closed(): boolean {
-    return this.connection.closed || this.connection.doomed;
+    return this.connection.doomed;
   }
 
   get bufferedBytes(): number {
@@ -168,7 +168,7 @@ export class MqttClient implements AnyClient, Channel, Dialect, PacketTarget, St
       if (isExpected(error)) this.fail(error);
       else this.connection.abort(error);
     }
-    this.input.count();
+    this.input.count(deliverer.nowMs);
   }
 
   validatePacket(first: number, size: number, length: number): boolean {

@@ -1,12 +1,11 @@
 /**
  * Hot: finds the row of a subject in the table of internal subjects. Budget: no allocation; nearly every subject is sorted out
- * by its first byte, and `_INBOX` by its second. The patterns form a tree with one step for each byte.
+ * by its first two bytes. The patterns form a tree with one step for each byte.
  */
+import { invariant } from '../base/invariant.ts';
 import { type InternalSubject, internalSubjects, sessionConsumer } from './internal-subjects.ts';
 
 const dot = 0x2e;
-const dollar = 0x24;
-const underscore = 0x5f;
 /** The second byte of both ways. */
 const letterG = 0x47;
 /** The hash of the client's id, and a unique id; `?` is any byte. */
@@ -18,12 +17,15 @@ const ways = [
   { prefix: Buffer.from('$GR.'), length: '$GR.1234.'.length },
 ];
 
+const steps: Step[] = [];
+/** At `128 * step.index + byte`, the index of the step that this byte leads to; 0 for none. Patterns are ASCII. */
+const afterByte = new Uint16Array(128 * 512);
+
 /** A byte that a pattern names is tried first, then a wildcard, then `>`. No step has both kinds of wildcard. */
 class Step {
+  readonly index = steps.push(this) - 1;
   /** Of a pattern that ends here. */
   row: InternalSubject | undefined = undefined;
-  readonly bytes: number[] = [];
-  readonly afterByte: Step[] = [];
   afterAnyByte: Step | undefined = undefined;
   afterToken: Step | undefined = undefined;
   /** Of a pattern that has `>` here. */
@@ -32,18 +34,23 @@ class Step {
   wayLength = 0;
 
   add(byte: number): Step {
-    if (!this.bytes.includes(byte)) {
-      this.bytes.push(byte);
-      this.afterByte.push(new Step());
-    }
-    return this.afterByte[this.bytes.indexOf(byte)]!;
+    const at = 128 * this.index + byte;
+    invariant(at < afterByte.length, 'the table of internal subjects has room for all patterns');
+    return steps[(afterByte[at] ||= new Step().index)]!;
   }
 }
 
+/** Bits of `beginnings`. */
+export const mayBe = { internal: 1, closedToMembers: 2 } as const;
+/** What a subject may be, by its first two bytes as a big-endian number. 0: it is an ordinary one. */
+export const beginnings = new Uint8Array(1 << 16);
+
 const root = new Step();
 for (const row of internalSubjects) for (const pattern of row.patterns) addPattern(pattern, row);
-for (const { prefix, length } of ways)
+for (const { prefix, length } of ways) {
   prefix.reduce((step, byte) => step.add(byte), root).wayLength = length;
+  beginnings[prefix.readUint16BE()] = mayBe.internal | mayBe.closedToMembers;
+}
 
 function addPattern(pattern: string, row: InternalSubject): void {
   let step = root;
@@ -54,25 +61,22 @@ function addPattern(pattern: string, row: InternalSubject): void {
   }
   if (pattern.endsWith('>')) step.restRow = row;
   else step.row = row;
+  const isStrict = row.senders === 'raft' || row.senders === 'nobody';
+  beginnings[Buffer.from(pattern).readUint16BE()]! |=
+    mayBe.internal | (isStrict ? mayBe.closedToMembers : 0);
 }
 
 /** Where a subject that begins at `start` begins without the ways in front of it. */
 function behindWays(buffer: Uint8Array, start: number, end: number): number {
   let from = start;
-  let step: Step | undefined = root;
-  for (let at = from; step !== undefined && at < end;) {
-    step = next(step, buffer[at++]!);
-    if (step === undefined || step.wayLength === 0) continue;
-    from += step.wayLength;
-    at = from;
+  for (let step = root, at = from; at < end && buffer[at]! < 128;) {
+    step = steps[afterByte[128 * step.index + buffer[at++]!]!]!;
+    if (step === root) break;
+    if (step.wayLength === 0) continue;
+    at = from += step.wayLength;
     step = root;
   }
   return from;
-}
-
-function next({ bytes, afterByte }: Step, byte: number): Step | undefined {
-  for (let i = 0; i < bytes.length; i++) if (bytes[i] === byte) return afterByte[i];
-  return undefined;
 }
 
 /** It calls itself only where a step has another way to go on. */
@@ -88,7 +92,8 @@ function walk(
     widest = step.restRow ?? widest;
     if (at === end && step.row !== undefined) return step.row;
     const { afterAnyByte, afterToken } = step;
-    const after = at < end ? next(step, buffer[at]!) : undefined;
+    const index = at < end && buffer[at]! < 128 ? afterByte[128 * step.index + buffer[at]!]! : 0;
+    const after = index === 0 ? undefined : steps[index];
     if (after !== undefined && (afterAnyByte !== undefined || afterToken !== undefined)) {
       const found = walk(after, buffer, at + 1, end);
       if (found !== undefined) return found;
@@ -105,51 +110,21 @@ function walk(
   }
 }
 
-/** 1 for the first two bytes of these rows, and of the ways that may stand in front of them. */
-function beginningsOf(rows: readonly InternalSubject[]): Uint8Array {
-  const beginnings = new Uint8Array(512);
-  const patterns = rows.flatMap((row) => row.patterns).map((pattern) => Buffer.from(pattern));
-  for (const bytes of [...patterns, ...ways.map(({ prefix }) => prefix)])
-    beginnings[(bytes[0] === dollar ? 0 : 256) + bytes[1]!] = 1;
-  return beginnings;
-}
-
-function begins(beginnings: Uint8Array, buffer: Uint8Array, start: number, end: number): boolean {
-  const first = buffer[start];
-  if ((first !== dollar && first !== underscore) || end - start < 2) return false;
-  return beginnings[(first === dollar ? 0 : 256) + buffer[start + 1]!] === 1;
-}
-
-const ofAll = beginningsOf(internalSubjects);
-const ofStrict = beginningsOf(
-  internalSubjects.filter(({ senders }) => senders === 'raft' || senders === 'nobody'),
-);
-
-/** False: the subject in [start, end) is not internal. */
-export function mayBeInternal(buffer: Uint8Array, start: number, end: number): boolean {
-  return begins(ofAll, buffer, start, end);
-}
-
-/** False: every member may send on the subject in [start, end). */
-export function mayBeClosedToMembers(buffer: Uint8Array, start: number, end: number): boolean {
-  return begins(ofStrict, buffer, start, end);
-}
-
 /** The row of the subject in [start, end). Undefined: it is an ordinary one. */
 export function findInternal(
   buffer: Uint8Array,
   start: number,
   end: number,
 ): InternalSubject | undefined {
-  if (!mayBeInternal(buffer, start, end)) return undefined;
+  if (end - start < 2 || beginnings[256 * buffer[start]! + buffer[start + 1]!] === 0)
+    return undefined;
   const from = buffer[start + 1] === letterG ? behindWays(buffer, start, end) : start;
   return from < end ? walk(root, buffer, from, end) : undefined;
 }
 
 /** The same for a wire subject. */
 export function internalRowOf(subject: string): InternalSubject | undefined {
-  const first = subject.charCodeAt(0);
-  if (first !== dollar && first !== underscore) return undefined;
+  if (subject[0] !== '$' && subject[0] !== '_') return undefined;
   return findInternal(Buffer.from(subject, 'latin1'), 0, subject.length);
 }
 

@@ -19,11 +19,6 @@ const noView = new DataView(noBuffer.buffer, noBuffer.byteOffset, noBuffer.lengt
 /** Setting a length is a call into the runtime, 4 % of the time when every subject is a new one. */
 const poppedMax = 8;
 
-function empty(list: unknown[]): void {
-  if (list.length > poppedMax) list.length = 0;
-  while (list.length > 0) list.pop();
-}
-
 /** Subscriptions of a result with their encoded runs; the order means nothing. */
 export class Members {
   readonly subs: Subscription[] = [];
@@ -44,11 +39,6 @@ export class Members {
     if (at < 0) return;
     const last = this.subs.pop()!;
     if (at < this.subs.length) this.subs[at] = last;
-    this.stale = true;
-  }
-
-  clear(): void {
-    empty(this.subs);
     this.stale = true;
   }
 
@@ -109,7 +99,7 @@ export class MatchResult {
   remoteCount = 0;
   /** Evicted from the cache, or never in it: whoever remembers it must look again. */
   dead = false;
-  /** Filled anew for each answer that is not cached. */
+  /** Filled anew for each answer that is not cached; see `newScratch`. */
   isScratch = false;
   /** Second-chance bit of the eviction sweep. */
   used = true;
@@ -191,9 +181,20 @@ export class MatchResult {
   }
 
   clear(): void {
-    this.plain.clear();
-    empty(this.groups);
-    empty(this.remotes);
+    const { subs } = this.plain;
+    if (subs.length > poppedMax) subs.length = 0;
+    while (subs.length > 0) subs.pop();
+    this.plain.stale = true;
+    while (this.groups.length > 0) this.groups.pop();
+    while (this.remotes.length > 0) this.remotes.pop();
     this.remoteCount = 0;
   }
+}
+
+/** For answers that are not cached. Each is valid until the same result is filled again. */
+export function newScratch(): MatchResult {
+  const result = new MatchResult('', 0, 0);
+  result.dead = true;
+  result.isScratch = true;
+  return result;
 }

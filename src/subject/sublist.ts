@@ -6,18 +6,21 @@
  * - The hash is seeded per process, so that nobody can choose subjects that collide.
  * - A subject enters the cache when it is seen for the second time (`seen` remembers hashes), so
  *   reply inboxes, which are used once, do not push out the subjects that repeat. A first sight
- *   is matched on the trie into a reused scratch result.
+ *   is matched on the trie (trie-match.ts) into a reused scratch result.
  * - An interest change patches the results it matches and nothing else: a literal finds its result
  *   by hash; a wildcard walks the results that share its first token (all, when that is a wildcard).
+ *   A subscription that has never been in a result leaves without a look at the cache.
  * - The cache is bounded, and takes no long subjects; a sweep with a second-chance bit makes room.
  * - Walks are paid for by matches: who changes wildcards faster than messages flow finds the cache
  *   emptied, and the changes cheap.
  *
  * Subjects are latin1 strings of their bytes. The obvious reference is match.ts.
  */
-import { MatchResult } from './match-result.ts';
-import { markQueuePrefix, roles, type Subscription } from './subscription.ts';
+import { MatchResult, newScratch } from './match-result.ts';
+import { markQueuePrefix, type Subscription } from './subscription.ts';
+import { hasWildcard } from './tokens.ts';
 import { TrieNode } from './trie.ts';
+import { matchTrie, passPattern } from './trie-match.ts';
 import { makePath, prunePath } from './trie-paths.ts';
 import { collectBelow, piecesBelow, reverseWalk } from './trie-walk.ts';
 import { isInsertableSubject } from './validate.ts';
@@ -37,8 +40,8 @@ const unused = new Int32Array(0);
 /** Results kept for matches inside of matches. */
 const sparesMax = 4;
 const dot = 0x2e;
-const star = 0x2a;
-const gt = 0x3e;
+/** The subject of `matchString`. */
+let subjectBytes = Buffer.alloc(256);
 
 /** Counters of /subsz. `cacheHits` counts matches answered without the trie. */
 export interface SublistStats {
@@ -64,9 +67,8 @@ export class InvalidSubjectError extends Error {
 }
 
 export class Sublist {
-  private readonly root = new TrieNode(null, '', 0);
+  private readonly root = new TrieNode('', 0);
   private readonly seed: number;
-  private readonly hashOf = (token: string): number => this.hashString(token);
   private readonly cacheEnabled: boolean;
   private readonly resultsMax: number;
   private resultTable: (MatchResult | null)[] = new Array(16).fill(null);
@@ -77,18 +79,12 @@ export class Sublist {
   private walkCredit = walkCreditMax;
   private creditedMatches = 0;
   private resultCount = 0;
-  /** Token boundaries and hashes of the subject being matched. */
-  private starts = new Int32Array(64);
-  private ends = new Int32Array(64);
-  private hashes = new Int32Array(64);
-  /** Where the walk goes on when it is at an end, and with which token. */
-  private readonly waiting: TrieNode[] = [];
-  private readonly waitingAt: number[] = [];
-  private scratch = newScratch();
+  private readonly scratch = newScratch();
   private readonly spares: MatchResult[] = [];
-  private scratchBytes = Buffer.alloc(0);
-  /** Null when nobody wants to know. */
-  private watchers: SublistWatcher[] | null = null;
+  /** The scratch result of `hasInterest`. */
+  private probe: MatchResult | undefined = undefined;
+  private watchers: readonly SublistWatcher[] = [];
+  watcherCount = 0;
   count = 0;
   inserts = 0;
   removes = 0;
@@ -115,7 +111,7 @@ export class Sublist {
     this.count++;
     this.inserts++;
     if (this.resultCount > 0) this.patchResults(sub, true);
-    if (this.watchers !== null) this.tell(sub, sub.weight);
+    if (this.watcherCount > 0) this.tell(sub, sub.weight);
   }
 
   /** Removes a subscription; false when it was not there. */
@@ -126,8 +122,8 @@ export class Sublist {
     this.count--;
     this.removes++;
     prunePath(node);
-    if (this.resultCount > 0) this.patchResults(sub, false);
-    if (this.watchers !== null) this.tell(sub, -sub.weight);
+    if (node.isCached && this.resultCount > 0) this.patchResults(sub, false);
+    if (this.watcherCount > 0) this.tell(sub, -sub.weight);
     return true;
   }
 
@@ -135,36 +131,33 @@ export class Sublist {
   reweigh(sub: Subscription, weight: number): void {
     const change = weight - sub.weight;
     sub.weight = weight;
-    if (change !== 0 && this.watchers !== null) this.tell(sub, change);
+    if (change !== 0 && this.watcherCount > 0) this.tell(sub, change);
   }
 
   /** `watcher` hears of every subscription that comes or goes, until `unwatch`. */
   watch(watcher: SublistWatcher): void {
-    this.watchers = [...(this.watchers ?? []), watcher];
+    this.watchers = [...this.watchers, watcher];
+    this.watcherCount = this.watchers.length;
   }
 
   unwatch(watcher: SublistWatcher): void {
-    const rest = (this.watchers ?? []).filter((one) => one !== watcher);
-    this.watchers = rest.length === 0 ? null : rest;
-  }
-
-  get watcherCount(): number {
-    return this.watchers?.length ?? 0;
+    this.watchers = this.watchers.filter((one) => one !== watcher);
+    this.watcherCount = this.watchers.length;
   }
 
   private tell(sub: Subscription, change: number): void {
-    for (const watcher of this.watchers!) watcher(sub, change);
+    for (const watcher of this.watchers) watcher(sub, change);
   }
 
   /**
-   * The result of the subject in bytes [start, end). A cached result stays valid until `dead`; an
-   * uncached answer is the scratch result, valid until the next match.
+   * The result of the subject in bytes [start, end). A cached result stays valid until `dead`. Any other answer is `scratch`, filled
+   * anew: pass one of your own if an earlier answer may still be in use, or if this one must outlive the next match.
    */
-  match(buffer: Uint8Array, start: number, end: number): MatchResult {
+  match(buffer: Uint8Array, start: number, end: number, scratch = this.scratch): MatchResult {
     this.matches++;
     let hash = this.seed;
     for (let i = start; i < end; i++) hash = Math.imul(hash ^ buffer[i]!, 0x01000193);
-    hash = mix(hash);
+    hash ^= hash >>> 15;
     if (this.cacheEnabled) {
       let result: MatchResult | null = this.resultTable[hash & (this.resultTable.length - 1)]!;
       while (result !== null) {
@@ -177,22 +170,20 @@ export class Sublist {
       }
       if (this.seen === unused) this.openCache();
       const slot = hash & (seenSlots - 1);
-      if (this.seen[slot] === hash) return this.admit(buffer, start, end, hash);
+      if (this.seen[slot] === hash && end - start <= cachedBytesMax)
+        return this.admit(buffer, start, end, hash);
       this.seen[slot] = hash;
     }
-    return this.matchInto(this.scratch, buffer, start, end);
+    scratch.clear();
+    matchTrie(this.root, this.seed, buffer, start, end, scratch);
+    return scratch;
   }
 
-  /**
-   * `match` while an earlier answer of this sublist may still be in use: an uncached answer is a
-   * result of its own, which `release` takes back.
-   */
+  /** `match` with a scratch result that is lent to the caller until `release`. */
   matchUncached(buffer: Uint8Array, start: number, end: number): MatchResult {
-    const kept = this.scratch;
-    this.scratch = this.spares.pop() ?? newScratch();
-    const result = this.match(buffer, start, end);
-    if (result !== this.scratch) this.spares.push(this.scratch);
-    this.scratch = kept;
+    const spare = this.spares.pop() ?? newScratch();
+    const result = this.match(buffer, start, end, spare);
+    if (result !== spare) this.spares.push(spare);
     return result;
   }
 
@@ -205,20 +196,13 @@ export class Sublist {
 
   /** Is anybody interested in the subject? Leaves earlier answers alone. */
   hasInterest(subject: string): boolean {
-    const bytes = Buffer.from(subject, 'latin1');
-    const result = this.matchUncached(bytes, 0, bytes.length);
-    const interest = !result.isEmpty;
-    this.release(result);
-    return interest;
+    return !this.matchString(subject, (this.probe ??= newScratch())).isEmpty;
   }
 
   /** `match` for a subject given as a latin1 string. */
-  matchString(subject: string): MatchResult {
-    if (subject.length + 8 > this.scratchBytes.length) {
-      this.scratchBytes = Buffer.alloc(Math.max(256, subject.length * 2));
-    }
-    const length = this.scratchBytes.latin1Write(subject, 0);
-    return this.match(this.scratchBytes, 0, length);
+  matchString(subject: string, scratch = this.scratch): MatchResult {
+    if (subject.length > subjectBytes.length) subjectBytes = Buffer.alloc(2 * subject.length);
+    return this.match(subjectBytes, 0, subjectBytes.latin1Write(subject), scratch);
   }
 
   /** Every subscription whose subject is matched by the wildcard `pattern` ("reverse match"). */
@@ -259,13 +243,13 @@ export class Sublist {
     return { max, total, results: this.resultCount };
   }
 
-  private hashString(token: string): number {
+  /** What `match` and `matchTrie` compute of bytes, for text from `start` up to the character `stop`. */
+  private readonly hashOf = (text: string, start: number, stop = dot): number => {
     let hash = this.seed;
-    for (let i = 0; i < token.length; i++) {
-      hash = Math.imul(hash ^ token.charCodeAt(i), 0x01000193);
-    }
-    return mix(hash);
-  }
+    for (let i = start; i < text.length && text.charCodeAt(i) !== stop; i++)
+      hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193);
+    return hash ^ (hash >>> 15);
+  };
 
   // ---- results ----
 
@@ -275,9 +259,6 @@ export class Sublist {
   }
 
   private admit(buffer: Uint8Array, start: number, end: number, hash: number): MatchResult {
-    // Nothing matches an empty token; a result for it would be patched by `>` all the same.
-    if (end - start > cachedBytesMax || this.tokenize(buffer, start, end) === 0)
-      return this.matchInto(this.scratch, buffer, start, end);
     if (this.resultCount >= this.resultsMax) this.sweep();
     if (this.resultCount >= this.resultTable.length) this.growResultTable();
     const subject = Buffer.from(
@@ -285,8 +266,9 @@ export class Sublist {
       buffer.byteOffset + start,
       end - start,
     ).latin1Slice();
-    const result = new MatchResult(subject, hash, this.tokenBucketOf(subject));
-    this.matchInto(result, buffer, start, end);
+    const result = new MatchResult(subject, hash, this.hashOf(subject, 0) & (tokenBuckets - 1));
+    matchTrie(this.root, this.seed, buffer, start, end, result);
+    result.plain.stale = true;
     const at = hash & (this.resultTable.length - 1);
     result.nextInBucket = this.resultTable[at]!;
     this.resultTable[at] = result;
@@ -296,11 +278,6 @@ export class Sublist {
     this.tokenHeads[result.tokenBucket] = result;
     this.resultCount++;
     return result;
-  }
-
-  private tokenBucketOf(subject: string): number {
-    const first = subject.indexOf('.');
-    return this.hashString(first < 0 ? subject : subject.slice(0, first)) & (tokenBuckets - 1);
   }
 
   private growResultTable(): void {
@@ -349,35 +326,29 @@ export class Sublist {
   }
 
   private patchResults(sub: Subscription, add: boolean): void {
+    const { subject } = sub;
     // A subject is at least as long as a pattern that matches it.
-    if (sub.subject.length > cachedBytesMax) return;
-    const mayBeWild = sub.subject.includes('*') || sub.subject.includes('>');
-    const tokens = mayBeWild ? sub.subject.split('.') : [];
-    if (!tokens.includes('*') && tokens.at(-1) !== '>') {
-      const hash = this.hashString(sub.subject);
+    if (subject.length > cachedBytesMax) return;
+    if (!hasWildcard(subject)) {
+      const hash = this.hashOf(subject, 0, -1);
       let result: MatchResult | null = this.resultTable[hash & (this.resultTable.length - 1)]!;
-      while (result !== null && (result.hash !== hash || result.subject !== sub.subject)) {
+      while (result !== null && (result.hash !== hash || result.subject !== subject)) {
         result = result.nextInBucket;
       }
       if (result !== null) this.patch(result, sub, add);
       return;
     }
-    this.earnCredit();
-    const first = tokens[0]!;
-    if (first !== '*' && first !== '>') {
-      this.patchChain(this.hashString(first) & (tokenBuckets - 1), sub, tokens, add);
-    } else {
-      for (let i = 0; i < tokenBuckets; i++) {
-        if (this.tokenHeads[i] !== null) this.patchChain(i, sub, tokens, add);
-      }
-    }
-    if (this.walkCredit < 0) this.evictAll();
-  }
-
-  private earnCredit(): void {
     const earned = (this.matches - this.creditedMatches) * walkCreditPerMatch;
     this.creditedMatches = this.matches;
     this.walkCredit = Math.min(walkCreditMax, this.walkCredit + earned);
+    if (subject[0] !== '*' && subject[0] !== '>') {
+      this.patchChain(this.hashOf(subject, 0) & (tokenBuckets - 1), sub, add);
+    } else {
+      for (let i = 0; i < tokenBuckets; i++) {
+        if (this.tokenHeads[i] !== null) this.patchChain(i, sub, add);
+      }
+    }
+    if (this.walkCredit < 0) this.evictAll();
   }
 
   private evictAll(): void {
@@ -400,165 +371,28 @@ export class Sublist {
    * publish, which costs no more than delivering to all of them.
    */
   private patch(result: MatchResult, sub: Subscription, add: boolean): void {
-    if (add) result.add(sub);
-    else if (result.size > patchedMembersMax) this.evict(result);
+    if (add) {
+      (sub.node as TrieNode).isCached = true;
+      result.add(sub);
+    } else if (result.size > patchedMembersMax) this.evict(result);
     else result.remove(sub);
   }
 
-  private patchChain(bucket: number, sub: Subscription, tokens: string[], add: boolean): void {
+  private patchChain(bucket: number, sub: Subscription, add: boolean): void {
     let result = this.tokenHeads[bucket]!;
     while (result !== null) {
       const next = result.nextInToken!;
       this.walkCredit--;
-      if (patternMatches(tokens, result.bytes)) this.patch(result, sub, add);
+      const { bytes } = result;
+      if (passPattern(sub.subject, bytes, 0, bytes.length) > bytes.length)
+        this.patch(result, sub, add);
       result = next;
     }
   }
-
-  // ---- the walk ----
-
-  private matchInto(
-    result: MatchResult,
-    buffer: Uint8Array,
-    start: number,
-    end: number,
-  ): MatchResult {
-    result.clear();
-    const count = this.tokenize(buffer, start, end);
-    if (count > 0) this.walk(count, buffer, result);
-    return result;
-  }
-
-  /** Fills the token arrays; 0 when a token is empty, which nothing matches. */
-  private tokenize(buffer: Uint8Array, start: number, end: number): number {
-    let count = 0;
-    let tokenStart = start;
-    let hash = this.seed;
-    for (let i = start; i <= end; i++) {
-      const byte = i === end ? dot : buffer[i]!;
-      if (byte !== dot) {
-        hash = Math.imul(hash ^ byte, 0x01000193);
-        continue;
-      }
-      if (i === tokenStart) return 0;
-      if (count === this.starts.length) this.growTokens();
-      this.starts[count] = tokenStart;
-      this.ends[count] = i;
-      this.hashes[count] = mix(hash);
-      count++;
-      tokenStart = i + 1;
-      hash = this.seed;
-    }
-    return count;
-  }
-
-  private growTokens(): void {
-    const grow = (old: Int32Array): Int32Array<ArrayBuffer> => {
-      const bigger = new Int32Array(old.length * 2);
-      bigger.set(old);
-      return bigger;
-    };
-    this.starts = grow(this.starts);
-    this.ends = grow(this.ends);
-    this.hashes = grow(this.hashes);
-  }
-
-  /** Without recursion: a subject may have more tokens than the stack has room for calls. */
-  private walk(count: number, buffer: Uint8Array, result: MatchResult): void {
-    const { waiting, waitingAt } = this;
-    let node: TrieNode | undefined = this.root;
-    let i = 0;
-    while (node !== undefined) {
-      if (node.tailTokens > 0) {
-        const behind: number = i + node.tailTokens;
-        if (behind > count || !node.tailMatches(buffer, this.starts, this.ends, i)) {
-          node = waiting.pop();
-          i = waitingAt.pop() ?? 0;
-          continue;
-        }
-        i = behind;
-      }
-      if (i === count) collect(node, result);
-      else if (node.fwc !== null) collect(node.fwc, result);
-      const next: TrieNode | null =
-        i < count ? node.childOf(buffer, this.starts[i]!, this.ends[i]!, this.hashes[i]!) : null;
-      i++;
-      if (i <= count && node.pwc !== null) {
-        // What is under the wildcard comes first.
-        if (next !== null) {
-          waiting.push(next);
-          waitingAt.push(i);
-        }
-        node = node.pwc;
-      } else if (next !== null) node = next;
-      else {
-        node = waiting.pop();
-        i = waitingAt.pop() ?? 0;
-      }
-    }
-  }
-}
-
-/** For answers that are not cached: nobody may remember it. */
-function newScratch(): MatchResult {
-  const result = new MatchResult('', 0, 0);
-  result.dead = true;
-  result.isScratch = true;
-  return result;
 }
 
 /** A publisher may hold a dead result for ever: it must not hold others through its links. */
 function retire(result: MatchResult): void {
   result.dead = true;
   result.nextInBucket = result.nextInToken = result.prevInToken = null;
-}
-
-function mix(hash: number): number {
-  let h = hash;
-  h ^= h >>> 15;
-  h = Math.imul(h, 0x2c1b3c6d);
-  h ^= h >>> 13;
-  return h | 0;
-}
-
-function collect(node: TrieNode, result: MatchResult): void {
-  const plain = result.plain.subs;
-  for (let sub = node.plain; sub !== null; sub = sub.next) {
-    if (sub.role === roles.remote) result.add(sub);
-    else plain.push(sub);
-  }
-  if (node.groups === null) return;
-  // The names of one node differ, so only the groups of other nodes need a search.
-  const isFirst = result.groups.length === 0;
-  for (const { name, subs } of node.groups) {
-    const { members } = isFirst ? result.newGroup(name) : result.group(name);
-    for (const sub of subs) {
-      if (sub.role === roles.remote) result.add(sub);
-      else members.add(sub);
-    }
-  }
-}
-
-/** Matches a split pattern against subject bytes without splitting the subject. */
-function patternMatches(tokens: string[], bytes: Uint8Array): boolean {
-  const length = bytes.length;
-  let at = 0;
-  for (let t = 0; t < tokens.length; t++) {
-    const token = tokens[t]!;
-    if (at > length) return false;
-    if (token.length === 1 && token.charCodeAt(0) === gt) return at < length;
-    let end = at;
-    if (token.length === 1 && token.charCodeAt(0) === star) {
-      while (end < length && bytes[end] !== dot) end++;
-      if (end === at) return false;
-    } else {
-      end = at + token.length;
-      if (end > length || (end < length && bytes[end] !== dot)) return false;
-      for (let i = 0; i < token.length; i++) {
-        if (token.charCodeAt(i) !== bytes[at + i]) return false;
-      }
-    }
-    at = end + 1;
-  }
-  return at === length + 1;
 }

@@ -9,7 +9,7 @@ import { TrieNode } from './trie.ts';
 import { makePath, prunePath } from './trie-paths.ts';
 import { piecesBelow } from './trie-walk.ts';
 
-/** Long, and from few tokens of which one begins like another, so that tails are split and merged at every place. */
+/** Long, and from few tokens of which one begins like another, so that labels are split and merged at every place. */
 const subjectOf = (...tokens: string[]) =>
   fc
     .array(fc.constantFrom('a', 'a', 'a', ...tokens), { minLength: 1, maxLength: 9 })
@@ -35,7 +35,7 @@ function apply(
 }
 
 function bareTrie() {
-  const root = new TrieNode(null, '', 0);
+  const root = new TrieNode('', 0);
   // All tokens share a bucket.
   const hashOf = (): number => 0;
   const nodes = new Map<Subscription, TrieNode>();
@@ -81,7 +81,8 @@ test('a subscription has at most three nodes, whatever has come and gone', async
         assert.ok([...piecesBelow(trie.root, 1)].length - 1 < 3 * subs.length);
         apply(trie, subs, 0, 0);
       }
-      assert.ok(trie.root.isEmpty);
+      const { plain, groups, childCount, pwc, fwc } = trie.root;
+      assert.deepEqual([plain, groups, childCount, pwc, fwc], [null, null, 0, null, null]);
     }),
     runs,
   );

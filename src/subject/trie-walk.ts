@@ -1,6 +1,6 @@
 /** Walks over whole parts of a sublist's trie: for reverse matches and lists, not for messages. */
 import type { Subscription } from './subscription.ts';
-import { bucketsPerPart, type TrieNode } from './trie.ts';
+import { bucketsPerPart, type HashOf, type TrieNode } from './trie.ts';
 
 function collectNode(node: TrieNode, found: Subscription[]): void {
   for (let sub = node.plain; sub !== null; sub = sub.next) found.push(sub);
@@ -69,13 +69,13 @@ export function reverseWalk(
   root: TrieNode,
   pattern: string[],
   found: Subscription[],
-  hashOf: (token: string) => number,
+  hashOf: HashOf,
 ): void {
   /** Nodes whose own token has matched, each with the token of the pattern that comes next. */
   const waiting: [TrieNode, number][] = [[root, 0]];
   for (let next = waiting.pop(); next !== undefined; next = waiting.pop()) {
     const [node, from] = next;
-    const at = passTail(node, pattern, from);
+    const at = passLabel(node, pattern, from);
     if (at === everything) collectBelow(node, found);
     else if (at === pattern.length) collectNode(node, found);
     else if (at !== nothing) {
@@ -93,11 +93,11 @@ export function reverseWalk(
 const everything = -1;
 const nothing = -2;
 
-/** Where the pattern goes on behind the tail of `node`. */
-function passTail({ tail }: TrieNode, pattern: string[], from: number): number {
-  if (from === everything || tail === '') return from;
+/** Where the pattern goes on behind the label of `node`, whose first token has matched. */
+function passLabel({ label }: TrieNode, pattern: string[], from: number): number {
+  if (from === everything) return from;
   let at = from;
-  for (const token of tail.split('.')) {
+  for (const token of label.split('.').slice(1)) {
     const wanted = pattern[at++];
     if (wanted === '>') return everything;
     if (wanted === undefined || (wanted !== '*' && token !== '*' && wanted !== token))
@@ -106,9 +106,9 @@ function passTail({ tail }: TrieNode, pattern: string[], from: number): number {
   return at;
 }
 
-function childrenFor(node: TrieNode, token: string, hashOf: (token: string) => number): TrieNode[] {
+function childrenFor(node: TrieNode, token: string, hashOf: HashOf): TrieNode[] {
   if (token !== '*' && token !== '>') {
-    return [node.fwc, node.pwc, node.child(token, hashOf(token))].filter((one) => one !== null);
+    return [node.fwc, node.pwc, node.child(token, hashOf(token, 0))].filter((one) => one !== null);
   }
   const children: TrieNode[] = [];
   node.collectChildren(children);

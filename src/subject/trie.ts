@@ -4,8 +4,8 @@
  * allocation per match. Guarded by the bench row request/reply.
  *
  * There is a node only where a subscription ends or the way forks. The tokens in between are the
- * `tail` of the node below them, so a subscription costs at most three nodes however deep it is.
- * trie-paths.ts keeps that true. A `>` is never part of a tail.
+ * `label` of the node below them, so a subscription costs at most three nodes however deep it is.
+ * trie-paths.ts keeps that true. A `>` always has a node of its own.
  *
  * A table doubles without moving a child: its second half is a copy of the first, so two buckets share each
  * chain, and a search finds what it looks for. A pair is separated before it is changed, and one more with each
@@ -14,8 +14,10 @@
 import type { Subscription } from './subscription.ts';
 
 const dot = 0x2e;
-const star = 0x2a;
 export const bucketsPerPart = 1024;
+
+/** The hash of the token of `text` that begins at `start`. */
+export type HashOf = (text: string, start: number) => number;
 
 /** The members of one queue group on one subject. Never empty. */
 export class QueueGroup {
@@ -44,13 +46,13 @@ export class QueueGroup {
 }
 
 export class TrieNode {
-  /** By which its parent finds it. */
-  token: string;
+  /** The tokens between its parent and its subscriptions, with dots between them. */
+  label: string;
+  /** Of the first token, by which its parent finds it. */
   hash: number;
-  parent: TrieNode | null;
-  /** The tokens between `token` and this node's subscriptions, with dots between them. */
-  tail = '';
-  tailTokens = 0;
+  parent: TrieNode | null = null;
+  /** Its subscriptions may be in results of the cache. */
+  isCached = false;
   /** Chain inside the parent's bucket. */
   nextInBucket: TrieNode | null = null;
   buckets: (TrieNode | null)[] | null = null;
@@ -62,9 +64,8 @@ export class TrieNode {
   plain: Subscription | null = null;
   groups: QueueGroup[] | null = null;
 
-  constructor(parent: TrieNode | null, token: string, hash: number) {
-    this.parent = parent;
-    this.token = token;
+  constructor(label: string, hash: number) {
+    this.label = label;
     this.hash = hash;
   }
 
@@ -74,26 +75,30 @@ export class TrieNode {
     return top;
   }
 
-  child(token: string, hash: number): TrieNode | null {
+  /** The child whose label begins with the token of `subject` at `at`, which has this hash. */
+  child(subject: string, hash: number, at = 0): TrieNode | null {
+    const first = subject[at];
+    if ((first === '*' || first === '>') && (subject[at + 1] ?? '.') === '.')
+      return first === '*' ? this.pwc : this.fwc;
     if (this.buckets === null) return null;
     let node = this.buckets[hash & (this.buckets.length - 1)]!;
-    while (node !== null && (node.hash !== hash || node.token !== token)) node = node.nextInBucket!;
-    return node;
-  }
-
-  /** The literal child whose token is the bytes [start, end). */
-  childOf(buffer: Uint8Array, start: number, end: number, hash: number): TrieNode | null {
-    const buckets = this.buckets;
-    if (buckets === null) return null;
-    let node: TrieNode | null = buckets[hash & (buckets.length - 1)]!;
-    while (node !== null) {
-      if (node.hash === hash && sameBytes(node.token, buffer, start, end)) return node;
-      node = node.nextInBucket;
+    for (; node !== null; node = node.nextInBucket!) {
+      if (node.hash !== hash) continue;
+      const { label } = node;
+      for (let i = 0; ; i++) {
+        const char = i < label.length ? label.charCodeAt(i) : dot;
+        if (char !== (at + i < subject.length ? subject.charCodeAt(at + i) : dot)) break;
+        if (char === dot) return node;
+      }
     }
     return null;
   }
 
-  addChild(node: TrieNode): void {
+  addChild(node: TrieNode): TrieNode {
+    node.parent = this;
+    node.nextInBucket = null;
+    if (node.label === '>') return (this.fwc = node);
+    if (node.label === '*' || node.label.startsWith('*.')) return (this.pwc = node);
     this.buckets ??= [null, null];
     if (this.childCount >= this.buckets.length) this.buckets = this.buckets.concat(this.buckets);
     this.ownBucket(this.childCount);
@@ -101,57 +106,35 @@ export class TrieNode {
     node.nextInBucket = this.buckets[at]!;
     this.buckets[at] = node;
     this.childCount++;
+    return node;
   }
 
   removeChild(node: TrieNode): void {
-    const buckets = this.buckets!;
-    const at = this.ownBucket(node.hash);
-    let link = buckets[at]!;
-    if (link === node) buckets[at] = node.nextInBucket;
-    else {
-      while (link.nextInBucket !== node) link = link.nextInBucket!;
-      link.nextInBucket = node.nextInBucket;
-    }
-    this.childCount--;
-    if (this.childCount === 0) this.buckets = null;
+    if (this.fwc === node) this.fwc = null;
+    else if (this.pwc === node) this.pwc = null;
+    else if (--this.childCount === 0) this.buckets = null;
+    else this.relink(node, null);
   }
 
-  /** `next` has the token of `child`, and takes its place. */
+  /** `next` has the first token of `child`, and takes its place. */
   replaceChild(child: TrieNode, next: TrieNode): void {
     next.parent = this;
-    if (this.pwc === child) {
-      this.pwc = next;
-      next.nextInBucket = null;
-      return;
-    }
-    const buckets = this.buckets!;
-    const at = this.ownBucket(child.hash);
-    next.nextInBucket = child.nextInBucket;
-    let link = buckets[at]!;
-    if (link === child) buckets[at] = next;
-    else {
-      while (link.nextInBucket !== child) link = link.nextInBucket!;
-      link.nextInBucket = next;
-    }
+    next.nextInBucket = null;
+    if (this.pwc === child) this.pwc = next;
+    else this.relink(child, next);
   }
 
-  /** Whether the tokens from `at` on begin with the tail. `starts` and `ends` hold enough of them. */
-  tailMatches(buffer: Uint8Array, starts: Int32Array, ends: Int32Array, at: number): boolean {
-    const { tail } = this;
-    let from = 0;
-    for (let i = at, last = at + this.tailTokens; i < last; i++) {
-      if (tail.charCodeAt(from) === star && endsToken(tail, from + 1)) {
-        from += 2;
-        continue;
-      }
-      const end = ends[i]!;
-      if (from + end - starts[i]! > tail.length) return false;
-      for (let byte = starts[i]!; byte < end; byte++) {
-        if (tail.charCodeAt(from++) !== buffer[byte]) return false;
-      }
-      if (!endsToken(tail, from++)) return false;
+  /** Takes `child` out of its chain, and puts `next` there. */
+  private relink(child: TrieNode, next: TrieNode | null): void {
+    const buckets = this.buckets!;
+    const at = this.ownBucket(child.hash);
+    if (next !== null) next.nextInBucket = child.nextInBucket;
+    let link = buckets[at]!;
+    if (link === child) buckets[at] = next ?? child.nextInBucket;
+    else {
+      while (link.nextInBucket !== child) link = link.nextInBucket!;
+      link.nextInBucket = next ?? child.nextInBucket;
     }
-    return true;
   }
 
   /** The index of the bucket for `hash`, which shares its chain with no other afterwards. */
@@ -229,28 +212,4 @@ export class TrieNode {
     }
     return true;
   }
-
-  get isEmpty(): boolean {
-    return (
-      this.plain === null &&
-      this.groups === null &&
-      this.childCount === 0 &&
-      this.pwc === null &&
-      this.fwc === null
-    );
-  }
-}
-
-/** A token of `subject` ends before `at`. */
-export function endsToken(subject: string, at: number): boolean {
-  return at === subject.length || subject.charCodeAt(at) === dot;
-}
-
-function sameBytes(token: string, buffer: Uint8Array, start: number, end: number): boolean {
-  const length = end - start;
-  if (token.length !== length) return false;
-  for (let i = 0; i < length; i++) {
-    if (token.charCodeAt(i) !== buffer[start + i]) return false;
-  }
-  return true;
 }

@@ -22,10 +22,12 @@ function isSpace(c: number | undefined): boolean {
   return c === 0x20 || c === 0x09 || c === 0x0a || c === 0x0c || c === 0x0d;
 }
 
-const lineBreaker = /[ \t\r\n]/;
+/** Or a character that is written as another byte. */
+const mayBreakLine = /[ \t\r\n\u0100-\uffff]/;
 
 /** It cannot be one word in a line of the protocol. */
-export const breaksLine = (text: string): boolean => lineBreaker.test(asBytes(text));
+export const breaksLine = (text: string): boolean =>
+  mayBreakLine.test(text) && /[ \t\r\n]/.test(asBytes(text));
 
 /** The text as it is written to the wire. It differs only if somebody has forgotten to encode it. */
 export function asBytes(text: string): string {

@@ -26,16 +26,16 @@ function watched(node: TrieNode, onRead: () => void): TrieNode {
 }
 
 test('a new child moves only a few others', () => {
-  const parent = new TrieNode(null, '', 0);
+  const parent = new TrieNode('', 0);
   const hashOf = (n: number): number => Math.imul(n, 0x9e3779b1) >>> 8;
   let reads = 0;
   for (let n = 0; n < 10_000; n++) {
-    const child = watched(new TrieNode(parent, `${n}`, hashOf(n)), () => reads++);
+    const child = watched(new TrieNode(`${n}`, hashOf(n)), () => reads++);
     reads = 0;
     parent.addChild(child);
     assert.ok(reads < 30, `child ${n}`);
     const older = n >> 1;
-    assert.equal(parent.child(`${older}`, hashOf(older))?.token, `${older}`);
+    assert.equal(parent.child(`${older}`, hashOf(older))?.label, `${older}`);
   }
 });
 

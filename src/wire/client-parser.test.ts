@@ -1,13 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as fc from '../base/test-support/fast-check.ts';
-import {
-  type ClientOperations,
-  ClientParser,
-  parseSize,
-  type ReadBuffer,
-} from './client-parser.ts';
+import { type ClientOperations, ClientParser, type ReadBuffer } from './client-parser.ts';
 import type { InboundMsg } from './inbound-msg.ts';
+import { parseSize } from './message-arguments.ts';
 
 /*
  * One property carries the parser: however a byte stream is cut, the operations and errors it
@@ -23,7 +19,8 @@ class Recorder implements ClientOperations {
     return this.maxControlLine;
   }
   awaitingAuth = false;
-  closed = false;
+  readonly connection = this;
+  doomed = false;
   suspended = false;
   maxControlLine = maxControlLine;
   maxPayload = -1;
@@ -34,13 +31,13 @@ class Recorder implements ClientOperations {
   readonly events: string[] = [];
 
   private close(event: string): void {
-    assert.equal(this.closed, false, 'nothing is told after the close');
+    assert.equal(this.doomed, false, 'nothing is told after the close');
     this.events.push(event);
-    this.closed = true;
+    this.doomed = true;
   }
 
   private note(event: string): void {
-    assert.equal(this.closed, false, `nothing is told after the close: ${event}`);
+    assert.equal(this.doomed, false, `nothing is told after the close: ${event}`);
     assert.equal(this.suspended, false, `nothing is told while suspended: ${event}`);
     this.events.push(event);
   }
@@ -161,7 +158,7 @@ function parse(stream: Buffer, settings: Settings, sizes: readonly number[]): st
   const parser = new ClientParser(recorder);
   const area = readBuffer(settings.headroom, Math.max(...sizes, 1));
   let at = 0;
-  for (let i = 0; at < stream.length && !recorder.closed; i++) {
+  for (let i = 0; at < stream.length && !recorder.doomed; i++) {
     const end = Math.min(stream.length, at + sizes[i % sizes.length]!);
     area.buffer.fill(0xaa);
     stream.copy(area.buffer, area.headroom, at, end);
@@ -174,7 +171,7 @@ function parse(stream: Buffer, settings: Settings, sizes: readonly number[]): st
 }
 
 function resume(parser: ClientParser, recorder: Recorder): void {
-  while (recorder.suspended && !recorder.closed) {
+  while (recorder.suspended && !recorder.doomed) {
     recorder.suspended = false;
     parser.resume();
   }
@@ -408,10 +405,10 @@ test('what is held between chunks is bounded for streams that never end', () => 
       const area = readBuffer(64, 1000);
       area.buffer.latin1Write(start, area.headroom);
       parser.parse(area, start.length);
-      for (let i = 0; i < 100 && !recorder.closed; i++) {
+      for (let i = 0; i < 100 && !recorder.doomed; i++) {
         area.buffer.fill(filler, area.headroom, area.headroom + 1000);
         parser.parse(area, 1000);
-        if (!recorder.closed)
+        if (!recorder.doomed)
           assert.ok(
             parser.bufferedBytes <= maxControlLine + 10,
             `${start}${filler}: ${parser.bufferedBytes}`,

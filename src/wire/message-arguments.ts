@@ -1,39 +1,57 @@
 /**
- * Hot: the arguments of PUB and HPUB in any form nats-server accepts: blanks and tabs in any number,
- * sizes with leading zeros. The form every client sends has a shortcut in client-parser.ts.
+ * Hot: the arguments of a client's line in any form that nats-server accepts: blanks and tabs in any number, sizes with leading
+ * zeros. Budget: one pass over the line, no allocation.
  */
-import type { ClientOperations } from './client-parser.ts';
-import { InboundMsg } from './inbound-msg.ts';
+import type { InboundMsg } from './inbound-msg.ts';
 
 const SP = 0x20;
 const TAB = 0x09;
+const CR = 0x0d;
 const LF = 0x0a;
+const argumentsMax = 4;
 
-/** What a line of a published message is. */
-export const messageOperations = { pub: 1, hpub: 2, hmsg: 3 } as const;
+/** The line that was split last. */
+export const line = {
+  /** Where its arguments end. A CR anywhere drops the byte before LF. */
+  end: 0,
+  count: 0,
+  /** Its arguments have single blanks between them, and CRLF right behind them. */
+  isCanonical: true,
+};
+const starts = new Int32Array(argumentsMax);
+const ends = new Int32Array(argumentsMax);
 
-/** The message that is being parsed: one for the process, see InboundMsg. */
-export const currentMsg = new InboundMsg();
-
-const tokenStarts = [0, 0, 0, 0];
-const tokenEnds = [0, 0, 0, 0];
-
-/** Splits [from, end) at blanks and tabs; returns the number of tokens, 5 for more than 4. */
-function splitTokens(buffer: Buffer, from: number, end: number): number {
+/**
+ * Splits the line whose first argument begins at `from`, whatever that byte is. Returns where its LF is, or -1 if that has not
+ * arrived. The byte at `end` must be 0.
+ */
+export function splitLine(buffer: Buffer, from: number, end: number): number {
   let count = 0;
-  let at = from;
-  while (at < end) {
-    if (buffer[at] === SP || buffer[at] === TAB) {
-      at++;
-      continue;
+  let sawCr = 0;
+  let isCanonical = true;
+  for (let start = from, at = from + 1; ; at++) {
+    while (buffer[at]! > SP) at++;
+    if (at >= end) {
+      line.end = end - sawCr;
+      return -1;
     }
-    if (count === 4) return 5;
-    tokenStarts[count] = at;
-    while (at < end && buffer[at] !== SP && buffer[at] !== TAB) at++;
-    tokenEnds[count] = at;
-    count++;
+    const byte = buffer[at];
+    if (byte === CR) sawCr = 1;
+    if (byte !== SP && byte !== LF && byte !== TAB) continue;
+    const stop = byte === LF ? at - sawCr : at;
+    if (stop <= start || byte === TAB) isCanonical = false;
+    if (stop > start && count++ < argumentsMax) {
+      starts[count - 1] = start;
+      ends[count - 1] = stop;
+    }
+    if (byte === LF) {
+      line.end = stop;
+      line.count = count;
+      line.isCanonical = isCanonical && buffer[stop] === CR;
+      return at;
+    }
+    start = at + 1;
   }
-  return count;
 }
 
 /** A size: 1 to 9 digits; -1 for anything else. */
@@ -48,91 +66,36 @@ export function parseSize(buffer: Uint8Array, start: number, end: number): numbe
   return size;
 }
 
-/** Fills currentMsg from the line [from, end); false: refused, and the connection was told. */
-export function readMessageArguments(
-  op: number,
-  to: ClientOperations,
-  buffer: Buffer,
-  from: number,
-  end: number,
-): boolean {
-  if (op === messageOperations.hmsg) {
-    // nats-server takes HMSG from a client and ignores its arguments: an empty message to nobody.
-    setMessage(from, from, from, from, 0, 0);
-    currentMsg.sizesStart = currentMsg.sizesEnd = from;
-    currentMsg.tailStart = -1;
-    return true;
-  }
-  const name = op === messageOperations.hpub ? 'processHeaderPub' : 'processPub';
-  if (op === messageOperations.hpub && !to.headers) {
-    to.onMalformed('', 'message headers not supported', buffer, from, end);
-    return false;
-  }
-  const sizes = op === messageOperations.hpub ? 2 : 1;
-  const count = splitTokens(buffer, from, end);
-  if (count !== sizes + 1 && count !== sizes + 2) {
-    to.onMalformed(name, 'Parse Error', buffer, from, end);
-    return false;
-  }
-  const size = parseSize(buffer, tokenStarts[count - 1]!, tokenEnds[count - 1]!);
-  const header =
-    op === messageOperations.hpub
-      ? parseSize(buffer, tokenStarts[count - 2]!, tokenEnds[count - 2]!)
-      : -1;
-  if (op === messageOperations.hpub && header < 0) {
-    to.onMalformed(name, 'Bad or Missing Header Size', buffer, from, end);
-    return false;
-  }
-  if (size < 0) {
-    const what =
-      op === messageOperations.hpub ? 'Bad or Missing Total Size' : 'Bad or Missing Size';
-    to.onMalformed(name, what, buffer, from, end);
-    return false;
-  }
-  if (header > size) {
-    to.onMalformed(name, 'Header Size larger then TotalSize', buffer, from, end);
-    return false;
-  }
-  const hasReply = count === sizes + 2;
-  setMessage(
-    tokenStarts[0]!,
-    tokenEnds[0]!,
-    hasReply ? tokenStarts[1]! : tokenEnds[0]!,
-    hasReply ? tokenEnds[1]! : tokenEnds[0]!,
-    header,
-    size,
-  );
+/** Fills `msg` from `line`, which is `subject [reply] [header size] size`. Returns what is wrong with it, or null. */
+export function readMessageArguments(msg: InboundMsg, hasHeader: boolean): string | null {
+  const { buffer } = msg;
+  const last = line.count - 1;
+  const sizesAt = hasHeader ? last - 1 : last;
+  if (sizesAt !== 1 && sizesAt !== 2) return 'Parse Error';
+  const header = hasHeader ? parseSize(buffer, starts[sizesAt]!, ends[sizesAt]!) : -1;
+  if (hasHeader && header < 0) return 'Bad or Missing Header Size';
+  const size = parseSize(buffer, starts[last]!, ends[last]!);
+  if (size < 0) return hasHeader ? 'Bad or Missing Total Size' : 'Bad or Missing Size';
+  if (header > size) return 'Header Size larger then TotalSize';
+  msg.subjectStart = starts[0]!;
   // `PUB LF…`: nats-server takes the LF as the subject's first byte, and so lets a publisher break the
   // lines of everybody who listens. Here such a message goes to nobody.
-  if (buffer[currentMsg.subjectStart] === LF) currentMsg.subjectEnd = currentMsg.subjectStart;
+  msg.subjectEnd = buffer[starts[0]!] === LF ? starts[0]! : ends[0]!;
+  msg.replyStart = starts[1]!;
+  msg.replyEnd = sizesAt === 2 ? ends[1]! : starts[1]!;
   // A header of no bytes is no header: the message goes on as PUB would have sent it.
-  const noHeader = header === 0;
-  if (noHeader) currentMsg.headerSize = -1;
-  currentMsg.sizesStart = tokenStarts[count - (noHeader ? 1 : sizes)]!;
-  currentMsg.sizesEnd = tokenEnds[count - 1]!;
-  currentMsg.tailStart = !noHeader && singleBlanks(count, buffer) ? tokenStarts[1]! : -1;
-  return true;
+  msg.headerSize = header === 0 ? -1 : header;
+  msg.size = size;
+  msg.sizesStart = starts[header === 0 ? last : sizesAt]!;
+  msg.sizesEnd = ends[last]!;
+  msg.tailStart = line.isCanonical && header !== 0 ? starts[1]! : -1;
+  return null;
 }
 
-function singleBlanks(count: number, buffer: Buffer): boolean {
-  for (let i = 1; i < count; i++) {
-    if (tokenStarts[i] !== tokenEnds[i - 1]! + 1 || buffer[tokenEnds[i - 1]!] !== SP) return false;
-  }
-  return true;
-}
-
-function setMessage(
-  subjectStart: number,
-  subjectEnd: number,
-  replyStart: number,
-  replyEnd: number,
-  headerSize: number,
-  size: number,
-): void {
-  currentMsg.subjectStart = subjectStart;
-  currentMsg.subjectEnd = subjectEnd;
-  currentMsg.replyStart = replyStart;
-  currentMsg.replyEnd = replyEnd;
-  currentMsg.headerSize = headerSize;
-  currentMsg.size = size;
+/** nats-server takes HMSG from a client and ignores its arguments: an empty message to nobody. */
+export function ignoreArguments(msg: InboundMsg): void {
+  msg.subjectStart = msg.subjectEnd = msg.replyStart = msg.replyEnd = line.end;
+  msg.sizesStart = msg.sizesEnd = line.end;
+  msg.headerSize = msg.size = 0;
+  msg.tailStart = -1;
 }

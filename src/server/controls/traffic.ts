@@ -64,7 +64,7 @@ export function tappedDeliverer(traffic: Traffic): typeof Deliverer {
     ): number {
       const isFromClient =
         from?.kind === connectionKinds.client || from?.kind === connectionKinds.leaf;
-      if (isFromClient) traffic.published++;
+      if (isFromClient && this.reaches(matched)) traffic.published++;
       if (traffic.rules.size === 0) return super.deliver(from, account, matched, msg);
       // A request to an imported service passes twice, and only the first time is it the client's own.
       const sighting = {

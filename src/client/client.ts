@@ -7,6 +7,7 @@
  * handler. Who the client is and may be: login.ts; its subscriptions: subscriptions.ts.
  */
 
+import type { PermissionSet } from '../auth/permissions.ts';
 import type { Authenticator } from '../auth/users.ts';
 import { goQuote } from '../base/go-quote.ts';
 import { closeReasons } from '../connection/close-reason.ts';
@@ -30,7 +31,7 @@ import type { AnyClient } from './any-client.ts';
 import { InputCount } from './input-count.ts';
 import { Login } from './login.ts';
 import { printable, quoteSubject } from './quote-subject.ts';
-import { isReservedPublish, isReservedReply, mayNameReserved } from './reserved.ts';
+import { reservedPartOf } from './reserved.ts';
 import { ClientSubscriptions } from './subscriptions.ts';
 
 /** The state that all clients of a server share. */
@@ -286,8 +287,12 @@ export class Client implements AnyClient, ClientOperations, StreamHandler {
       msg = this.mapSubject(inbound);
     }
     if (this.traceIn) tracePayload(connection, msg, '<<-');
-    const isFree = connection.permissions === undefined && !mayNameReserved(msg);
-    if (isFree || this.mayPublish(msg)) {
+    const reserved = reservedPartOf(msg, connection.account === connection.host.systemAccount);
+    const { permissions } = connection;
+    if (reserved === 'subject' || (permissions !== undefined && !this.permits(permissions, msg)))
+      this.refusePublish(msg.subject());
+    else if (reserved === 'reply') this.refuseReply(msg.reply());
+    else {
       if (connection.verbose) connection.sendOk();
       if (connection.guard === null || connection.guard.admits(msg, this)) this.sendAdmitted(msg);
     }
@@ -356,34 +361,13 @@ export class Client implements AnyClient, ClientOperations, StreamHandler {
     return borrowMsg(mapped, msg.reply(), msg.payload(), header);
   }
 
-  private mayPublish(msg: InboundMsg): boolean {
-    const { connection } = this;
-    const { buffer, subjectStart, subjectEnd } = msg;
-    const { permissions } = connection;
-    const system = connection.account === connection.host.systemAccount;
-    const allowed =
-      !isReservedPublish(buffer, subjectStart, subjectEnd, system) &&
-      (permissions === undefined ||
-        // The guard checks everything for a user with rights.
-        permissions.rights !== undefined ||
-        permissions.canPublishBytes(buffer, subjectStart, subjectEnd) ||
-        this.usePermit(msg.subject()));
-    if (!allowed) {
-      this.refusePublish(msg.subject());
-      return false;
-    }
-    if (
-      msg.replyEnd > msg.replyStart &&
-      isReservedReply(buffer, msg.replyStart, msg.replyEnd, system)
-    ) {
-      const reply = msg.reply();
-      const text = quotedErrors.reply(reply);
-      this.context.deliverer.trace?.refuse(text);
-      connection.sendErr(text);
-      connection.logError(`Publish Violation - Reply ${quoteSubject(reply)}`);
-      return false;
-    }
-    return true;
+  private permits(permissions: PermissionSet, msg: InboundMsg): boolean {
+    return (
+      // The guard checks everything for a user with rights.
+      permissions.rights !== undefined ||
+      permissions.canPublishBytes(msg.buffer, msg.subjectStart, msg.subjectEnd) ||
+      this.usePermit(msg.subject())
+    );
   }
 
   /** Whether this one message may go to a subject that the permissions do not allow. */
@@ -396,6 +380,13 @@ export class Client implements AnyClient, ClientOperations, StreamHandler {
     this.context.deliverer.trace?.refuse(text);
     this.connection.sendErr(text);
     this.connection.logError(`Publish Violation - Subject ${quoteSubject(subject)}`);
+  }
+
+  private refuseReply(reply: string): void {
+    const text = quotedErrors.reply(reply);
+    this.context.deliverer.trace?.refuse(text);
+    this.connection.sendErr(text);
+    this.connection.logError(`Publish Violation - Reply ${quoteSubject(reply)}`);
   }
 
   /** Status 503 to the requester, when it listens on its own reply subject. */

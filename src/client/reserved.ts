@@ -9,9 +9,17 @@ const dollar = 0x24;
 const letterG = 0x47;
 const letterN = 0x4e;
 
-/** False: neither its subject nor its reply subject is reserved. */
-export function mayNameReserved({ view, subjectStart, replyStart }: InboundMsg): boolean {
-  return (beginnings[view.getUint16(subjectStart)]! | beginnings[view.getUint16(replyStart)]!) > 0;
+/** The first of its subjects that a client may not name. */
+export function reservedPartOf(
+  { buffer, view, subjectStart, subjectEnd, replyStart, replyEnd }: InboundMsg,
+  inSystemAccount: boolean,
+): 'subject' | 'reply' | undefined {
+  const mayBeSubject = beginnings[view.getUint16(subjectStart)] !== 0;
+  if (mayBeSubject && isReservedPublish(buffer, subjectStart, subjectEnd, inSystemAccount))
+    return 'subject';
+  const mayBeReply = replyEnd > replyStart && beginnings[view.getUint16(replyStart)] !== 0;
+  if (mayBeReply && isReservedReply(buffer, replyStart, replyEnd, inSystemAccount)) return 'reply';
+  return undefined;
 }
 
 /** Starts with the prefix and has `more` bytes behind it. */
@@ -51,7 +59,6 @@ export function isReservedReply(
   end: number,
   inSystemAccount: boolean,
 ): boolean {
-  if (end - start < 2 || beginnings[256 * buffer[start]! + buffer[start + 1]!] === 0) return false;
   if (buffer[start] !== dollar)
     return startsWith(buffer, start, end, '_R_.', 0) || startsWith(buffer, start, end, '_GR_.');
   if (startsWith(buffer, start, end, '$JS.') || startsWith(buffer, start, end, '$GR.')) return true;

@@ -13,6 +13,7 @@ import { Subscription, type SubscriptionFilter } from '../subject/subscription.t
 import { parseSize } from '../wire/message-arguments.ts';
 import { protocolErrors, quotedErrors } from '../wire/protocol-errors.ts';
 import { quoteSubject } from './quote-subject.ts';
+import { sidKey } from './sid-key.ts';
 
 export class ClientSubscriptions {
   private readonly connection: Connection;
@@ -53,24 +54,31 @@ export class ClientSubscriptions {
       connection.sendErr(protocolErrors.maxSubscriptions.text);
       return;
     }
+    const key = sidKey(sid);
     // A sid in use stays what it is.
-    if (!connection.subs.has(sid) && !this.insert(subject, queue, sid)) return;
+    if (
+      !connection.subs.has(key) &&
+      !this.insert(key, new Subscription(connection, subject, queue, sid))
+    )
+      return;
     if (connection.verbose) connection.sendOk();
   }
 
-  private insert(subject: string, queue: string, sid: string): boolean {
+  private insert(key: string | number, sub: Subscription): boolean {
     const { connection } = this;
-    const sub = new Subscription(connection, subject, queue, sid);
+    const { account } = connection;
     try {
-      connection.account.sublist.insert(sub);
+      account.sublist.insert(sub);
     } catch (error) {
       if (!(error instanceof InvalidSubjectError)) throw error;
       connection.sendErr(protocolErrors.invalidSubject.text);
       return false;
     }
-    sub.filter = filterFor(connection, subject, queue);
-    connection.subs.set(sid, sub);
-    for (const shadow of addShadows(connection.account, sub)) {
+    if (connection.permissions !== undefined)
+      sub.filter = filterFor(connection, sub.subject, sub.queue);
+    connection.subs.set(key, sub);
+    if (account.streamImports.length === 0) return true;
+    for (const shadow of addShadows(account, sub)) {
       const exporter = (shadow.imported as StreamImport).account.name;
       connection.logDebug(
         `Creating import subscription on ${quoteSubject(shadow.subject)} from account ${goQuote(exporter)}`,
@@ -86,7 +94,7 @@ export class ClientSubscriptions {
     if (args.length !== 1 && args.length !== 2) return false;
     const max =
       args.length === 1 ? 0 : parseSize(Buffer.from(args[1]!, 'latin1'), 0, args[1]!.length);
-    const sub = connection.subs.get(args[0]!);
+    const sub = connection.subs.get(sidKey(args[0]!));
     if (sub !== undefined) {
       if (max > 0 && max > sub.delivered) sub.max = max;
       else this.unsubscribe(sub);
@@ -100,7 +108,7 @@ export class ClientSubscriptions {
     const { connection } = this;
     if (connection.trace)
       connection.host.logger.trace(`${connection.label} - <-> [DELSUB ${sub.sid}]`);
-    connection.subs.delete(sub.sid);
+    connection.subs.delete(sidKey(sub.sid));
     this.withdraw(sub);
   }
 
@@ -108,7 +116,7 @@ export class ClientSubscriptions {
   private withdraw(sub: Subscription, account = this.connection.account): void {
     sub.closed = true;
     account.sublist.remove(sub);
-    removeShadows(sub);
+    if (sub.shadows !== null) removeShadows(sub);
     account.responses.onUnsubscribed(sub.subject);
   }
 

@@ -17,11 +17,13 @@ import type { AuthUser } from '../auth/auth-user.ts';
 import { shownNkey } from '../auth/nkeys.ts';
 import type { PermissionSet } from '../auth/permissions.ts';
 import type { ResponsePermits } from '../auth/response-permits.ts';
+import { LargeMap } from '../base/large-map.ts';
 import type { RecentMap } from '../base/recent-map.ts';
 import { withoutJwts } from '../base/without-jwts.ts';
 import { formatDuration } from '../options/duration.ts';
 import type { Timer, TimerKind } from '../platform/clock.ts';
 import type { Stream } from '../platform/network.ts';
+import type { Subscription } from '../subject/subscription.ts';
 import type { TlsState } from '../transport/tls/tls-state.ts';
 import { type ConnectOptions, defaultConnectOptions } from '../wire/connect.ts';
 import { encodeErr, protocolErrors } from '../wire/protocol-errors.ts';
@@ -35,7 +37,6 @@ import type { Link } from './link.ts';
 import { Outbound } from './outbound.ts';
 import { Pings } from './pings.ts';
 import { ProducerStall } from './producer-stall.ts';
-import { SubscriptionTable } from './subscription-table.ts';
 import { type Timing, timingOf } from './timing.ts';
 
 export { type ConnectionKind, connectionKinds } from './kinds.ts';
@@ -61,7 +62,8 @@ export class Connection {
   /** Null for those who speak NATS. */
   dialect: Dialect | null = null;
   account: Account;
-  readonly subs = new SubscriptionTable();
+  /** By sid, which for clients of every protocol goes through `sidKey`. */
+  readonly subs = new LargeMap<string | number, Subscription>();
   options: ConnectOptions = defaultConnectOptions();
   /** Undefined: everything is allowed. */
   permissions: PermissionSet | undefined;

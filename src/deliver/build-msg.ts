@@ -1,6 +1,6 @@
 /** Messages that the server makes, in the shape of those that arrive. */
 import { giveBackMemory, takeMemory } from '../base/reused-memory.ts';
-import { type OutBuffer, takeBuffer } from '../connection/out-buffer.ts';
+import type { OutBuffer } from '../connection/out-buffer.ts';
 import { copySlack } from '../subject/match-result.ts';
 import { InboundMsg } from '../wire/inbound-msg.ts';
 
@@ -43,7 +43,8 @@ export function returnMsg(msg: InboundMsg): void {
   giveBackMemory(msg.buffer);
 }
 
-function bytesOf(
+/** The memory that `buildMsgIn` needs. */
+export function bytesOf(
   subject: string,
   reply: string,
   payload: Buffer,
@@ -51,16 +52,6 @@ function bytesOf(
 ): number {
   const content = payload.length + (header?.length ?? 0);
   return subject.length + reply.length + content + frameBytesMax + copySlack;
-}
-
-/** Memory for `buildMsgIn`, to be given to `returnBuffer` when the message is delivered. */
-export function borrowFor(
-  subject: string,
-  reply: string,
-  payload: Buffer,
-  header: Buffer | undefined,
-): OutBuffer {
-  return takeBuffer(bytesOf(subject, reply, payload, header), false);
 }
 
 export function buildMsgIn(

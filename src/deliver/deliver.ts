@@ -17,7 +17,7 @@ import { WaysBack } from '../account/ways-back.ts';
 import { type Connection, connectionKinds } from '../connection/connection.ts';
 import type { ServerCounters } from '../connection/connection-host.ts';
 import { fitsPeerLine } from '../connection/link.ts';
-import { returnBuffer } from '../connection/out-buffer.ts';
+import { returnBuffer, takeBuffer } from '../connection/out-buffer.ts';
 import type { Random } from '../platform/clock.ts';
 import { type MatchResult, type Members, newScratch } from '../subject/match-result.ts';
 import { isRenamedToClosed } from '../subject/reserved-destination.ts';
@@ -31,7 +31,7 @@ import {
 import { breaksLine } from '../subject/validate.ts';
 import type { InboundMsg } from '../wire/inbound-msg.ts';
 import { Aftermath } from './aftermath.ts';
-import { borrowFor, borrowMsg, buildMsgIn, returnMsg } from './build-msg.ts';
+import { borrowMsg, buildMsgIn, bytesOf, returnMsg } from './build-msg.ts';
 import { appendCanonical, appendGeneral, appendOnce } from './encode.ts';
 import { appendForwarded } from './encode-forwarded.ts';
 import { type Courier, Forwarder, isDenied, originOf, type Passage } from './forward.ts';
@@ -137,7 +137,9 @@ export class Deliverer implements Courier {
   ): number {
     // A released message has to be counted even if its stream is gone.
     if (matched.plain.subs.length === 0 && !this.reaches(matched) && !mayBeMarked(msg)) return 0;
-    const admission = this.gate.check(from, account, msg);
+    // In its own account a client's message was checked when it came in, with its reply subject.
+    const isChecked = from !== null && from.link === null && from.account === account;
+    const admission = isChecked ? 'admitted' : this.gate.check(from, account, msg);
     if (admission === 'refused') return 0;
     const foreign = admission === 'foreign' ? this.gate.reachOfForeign(account) : undefined;
     const { holds } = this;
@@ -416,32 +418,23 @@ export class Deliverer implements Courier {
     return false;
   }
 
-  /** To the server itself or over the border of an account. */
+  /** To the server itself or over the border of an account. `imported` is null once the message has its subject of this side. */
   private deliverInside(
     from: Connection | null,
     account: Account,
     sub: Subscription,
     msg: InboundMsg,
+    imported = sub.imported,
   ): boolean {
     if (sub.closed) return false;
     // Requests cross the border of accounts where they are published; replies find their way everywhere.
     if (sub.role === roles.service && from !== null && isFromCluster(from)) return false;
     if (sub.scope === scopes.others && from === null) return false;
     if (this.marked?.msg === msg && isHeldFor(sub.sink, this.marked.marks)) return false;
+    if (imported !== null) return this.deliverImported(from, sub, imported, msg);
     sub.delivered++;
-    if (sub.role !== roles.internal) {
+    if (sub.role !== roles.internal)
       return this.services?.process(from, account, sub, msg) ?? false;
-    }
-    if (sub.imported !== null) return this.deliverImported(from, sub, sub.imported, msg);
-    return this.deliverInternal(from, account, sub, msg);
-  }
-
-  private deliverInternal(
-    from: Connection | null,
-    account: Account,
-    sub: Subscription,
-    msg: InboundMsg,
-  ): boolean {
     if (msg.replyWay > 0) this.noteWayBack(account, msg);
     if (this.trace?.only === true) return sub.traceSink === null || sub.traceSink(from, msg);
     if (sub.sink !== null) return sub.sink(from, msg);
@@ -470,7 +463,7 @@ export class Deliverer implements Courier {
     const renamed =
       shown === subject ? msg : borrowMsg(shown, msg.reply(), msg.payload(), msg.header());
     if (isUntraced) this.trace = null;
-    const taken = this.deliverInternal(from, account, sub, renamed);
+    const taken = this.deliverInside(from, account, sub, renamed, null);
     if (renamed !== msg) returnMsg(renamed);
     this.trace = trace;
     return taken;
@@ -607,7 +600,7 @@ export class Deliverer implements Courier {
 
   /**
    * Publishes for the server itself. `header` is a complete block ending in CRLFCRLF. It is no part
-   * of the trace of the message it may follow from.
+   * of the trace of the message it may follow from. Only what `isOfRaft` reaches Raft's subjects.
    */
   publish(
     account: Account,
@@ -615,31 +608,19 @@ export class Deliverer implements Courier {
     reply: string,
     payload: Buffer,
     header?: Buffer,
+    isOfRaft = false,
   ): number {
     // Subjects are made of names that clients have chosen. This one would be several words or lines of the protocol.
-    if (breaksLine(subject) || breaksLine(reply)) return 0;
-    const memory = borrowFor(subject, reply, payload, header);
-    const count = this.deliverOwn(account, buildMsgIn(memory, subject, reply, payload, header));
-    returnBuffer(memory);
-    return count;
-  }
-
-  /** The same for a Raft group. Nothing else that this server sends reaches Raft's subjects. */
-  publishForRaft(account: Account, subject: string, reply: string, payload: Buffer): void {
-    if (breaksLine(subject) || breaksLine(reply)) return;
-    const memory = borrowFor(subject, reply, payload, undefined);
-    const msg = buildMsgIn(memory, subject, reply, payload, undefined);
-    this.gate.ofRaft = msg;
-    this.deliverOwn(account, msg);
-    this.gate.ofRaft = null;
-    returnBuffer(memory);
-  }
-
-  private deliverOwn(account: Account, msg: InboundMsg): number {
+    if (breaksLine(subject) || (reply !== '' && breaksLine(reply))) return 0;
+    const memory = takeBuffer(bytesOf(subject, reply, payload, header), false);
+    const msg = buildMsgIn(memory, subject, reply, payload, header);
     const { trace } = this;
     this.trace = null;
+    if (isOfRaft) this.gate.ofRaft = msg;
     const count = this.deliverUncached(null, account, msg);
+    if (isOfRaft) this.gate.ofRaft = null;
     this.trace = trace;
+    returnBuffer(memory);
     return count;
   }
 

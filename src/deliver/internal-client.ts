@@ -99,6 +99,7 @@ export class InternalClient {
     if (!this.subs.delete(sub)) return;
     sub.closed = true;
     this.account.sublist.remove(sub);
+    if (!this.imports) return;
     removeShadows(sub);
     if (this.subs.size === 0) this.account.insiders.delete(this);
   }
@@ -115,7 +116,7 @@ export class InternalClient {
 
   /** Only what is sent by this method reaches the subjects of Raft. */
   publishForRaft(subject: string, payload: Buffer, reply = ''): void {
-    this.deliverer.publishForRaft(this.account, subject, reply, payload);
+    this.deliverer.publish(this.account, subject, reply, payload, undefined, true);
   }
 
   /** Whether anybody would receive a message on this subject. For messages that are expensive to build. */

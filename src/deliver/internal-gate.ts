@@ -68,9 +68,7 @@ export class InternalGate {
 
   /** `from` is null for a message of this server. It may take marks out of the subjects of `msg`. */
   check(from: Connection | null, account: Account, msg: InboundMsg): Admission {
-    // In its own account a client's message was checked when it came in, with its reply subject.
-    if (from !== null && from.link === null)
-      return account === from.account ? 'admitted' : this.judge(from, account, msg);
+    if (from?.link === null) return this.judge(from, account, msg);
     const { view, subjectStart, toStart, toEnd, replyStart, replyEnd } = msg;
     const mayBeForeign = from?.kind === connectionKinds.leaf || msg.queuesEnd > msg.queuesStart;
     const concern = mayBeForeign ? mayBe.internal : mayBe.closedToMembers;

@@ -53,8 +53,8 @@ export class StoredDelivery {
   private depth = 0;
   /** Results of the sublist's cache, by their subjects. The sublist keeps each up to date until it is dead. */
   private readonly known = new Map<string, MatchResult>();
-  /** The last result, which is valid while the sublist has had no more changes. A batch needs no place in the cache for its inbox. */
-  private readonly last = { to: '', changes: -1, matched: null as MatchResult | null };
+  /** The last result, which is valid while the sublist has this version. A batch needs no place in the cache for its inbox. */
+  private readonly last = { to: '', version: 0, matched: null as MatchResult | null };
   /** These two are undefined before their first use, and while a delivery has them. */
   private scratch: MatchResult | undefined;
   private spare: StoredAsInbound | undefined;
@@ -97,8 +97,7 @@ export class StoredDelivery {
   private match(to: string): MatchResult {
     const { last, known } = this;
     const { sublist } = this.account;
-    const changes = sublist.inserts + sublist.removes;
-    if (to === last.to && changes === last.changes) return last.matched!;
+    if (to === last.to && sublist.version === last.version) return last.matched!;
     let matched = known.get(to);
     if (matched === undefined || matched.dead) {
       matched = sublist.matchString(to, (this.scratch ??= newScratch()));
@@ -106,7 +105,7 @@ export class StoredDelivery {
       if (!matched.dead) known.set(to, matched);
     }
     last.to = to;
-    last.changes = changes;
+    last.version = sublist.version;
     last.matched = matched;
     return matched;
   }

@@ -4,6 +4,7 @@
  * What a NATS client would be told in `-ERR` is thrown as `HttpError`.
  */
 import { Client, type ClientContext } from '../client/client.ts';
+import { sidKey } from '../client/sid-key.ts';
 import type { CloseReason } from '../connection/close-reason.ts';
 import type { Connection } from '../connection/connection.ts';
 import type { Dialect } from '../connection/dialect.ts';
@@ -216,7 +217,7 @@ export class HttpClient extends Client implements Dialect {
     super.dropForbidden();
     this.refusal = '';
     for (const [sid, receiver] of this.receivers) {
-      if (this.connection.subs.has(sid)) continue;
+      if (this.connection.subs.has(sidKey(sid))) continue;
       this.receivers.delete(sid);
       receiver.onEnd(new HttpError(403, 'the user may no longer subscribe to this subject'));
     }

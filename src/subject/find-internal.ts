@@ -6,8 +6,6 @@ import { invariant } from '../base/invariant.ts';
 import { type InternalSubject, internalSubjects, sessionConsumer } from './internal-subjects.ts';
 
 const dot = 0x2e;
-/** The second byte of both ways. */
-const letterG = 0x47;
 /** The hash of the client's id, and a unique id; `?` is any byte. */
 const sessionConsumerForm = `${'?'.repeat(8)}_${'?'.repeat(22)}`;
 
@@ -66,36 +64,30 @@ function addPattern(pattern: string, row: InternalSubject): void {
     mayBe.internal | (isStrict ? mayBe.closedToMembers : 0);
 }
 
-/** Where a subject that begins at `start` begins without the ways in front of it. */
-function behindWays(buffer: Uint8Array, start: number, end: number): number {
-  let from = start;
-  for (let step = root, at = from; at < end && buffer[at]! < 128;) {
-    step = steps[afterByte[128 * step.index + buffer[at++]!]!]!;
-    if (step === root) break;
-    if (step.wayLength === 0) continue;
-    at = from += step.wayLength;
-    step = root;
-  }
-  return from;
-}
-
-/** It calls itself only where a step has another way to go on. */
-function walk(
-  from: Step,
+/**
+ * The row of the subject in [start, end). Undefined: it is an ordinary one. It calls itself, with the step `from`, only where a
+ * step has another way to go on.
+ */
+export function findInternal(
   buffer: Uint8Array,
   start: number,
   end: number,
+  from = root,
 ): InternalSubject | undefined {
   let step = from;
   let widest: InternalSubject | undefined;
-  for (let at = start; ;) {
+  for (let first = start, at = start; ;) {
+    if (step.wayLength > 0) {
+      at = first += step.wayLength;
+      step = root;
+    }
     widest = step.restRow ?? widest;
     if (at === end && step.row !== undefined) return step.row;
     const { afterAnyByte, afterToken } = step;
     const index = at < end && buffer[at]! < 128 ? afterByte[128 * step.index + buffer[at]!]! : 0;
     const after = index === 0 ? undefined : steps[index];
     if (after !== undefined && (afterAnyByte !== undefined || afterToken !== undefined)) {
-      const found = walk(after, buffer, at + 1, end);
+      const found = findInternal(buffer, at + 1, end, after);
       if (found !== undefined) return found;
     } else if (after !== undefined) {
       step = after;
@@ -108,18 +100,6 @@ function walk(
     } else if (afterAnyByte !== undefined && at < end && buffer[at++] !== dot) step = afterAnyByte;
     else return widest;
   }
-}
-
-/** The row of the subject in [start, end). Undefined: it is an ordinary one. */
-export function findInternal(
-  buffer: Uint8Array,
-  start: number,
-  end: number,
-): InternalSubject | undefined {
-  if (end - start < 2 || beginnings[256 * buffer[start]! + buffer[start + 1]!] === 0)
-    return undefined;
-  const from = buffer[start + 1] === letterG ? behindWays(buffer, start, end) : start;
-  return from < end ? walk(root, buffer, from, end) : undefined;
 }
 
 /** The same for a wire subject. */

@@ -101,6 +101,8 @@ export class MatchResult {
   dead = false;
   /** Filled anew for each answer that is not cached; see `newScratch`. */
   isScratch = false;
+  /** Of a scratch result: while its sublist has this `version`, it is the answer for all that its first subscription matches. */
+  version = 0;
   /** Second-chance bit of the eviction sweep. */
   used = true;
   /** Chains: hash bucket, and bucket of the first token. */
@@ -188,6 +190,7 @@ export class MatchResult {
     while (this.groups.length > 0) this.groups.pop();
     while (this.remotes.length > 0) this.remotes.pop();
     this.remoteCount = 0;
+    this.version = 0;
   }
 }
 

@@ -6,7 +6,8 @@
  * - The hash is seeded per process, so that nobody can choose subjects that collide.
  * - A subject enters the cache when it is seen for the second time (`seen` remembers hashes), so
  *   reply inboxes, which are used once, do not push out the subjects that repeat. A first sight
- *   is matched on the trie (trie-match.ts) into a reused scratch result.
+ *   is matched on the trie (trie-match.ts) into a reused scratch result. Responses to one client, and
+ *   acknowledgements of one consumer, come in a row: they find their receiver still in it.
  * - An interest change patches the results it matches and nothing else: a literal finds its result
  *   by hash; a wildcard walks the results that share its first token (all, when that is a wildcard).
  *   A subscription that has never been in a result leaves without a look at the cache.
@@ -40,6 +41,8 @@ const unused = new Int32Array(0);
 /** Results kept for matches inside of matches. */
 const sparesMax = 4;
 const dot = 0x2e;
+/** No two sublists have the same version, because a scratch result may serve several. */
+let lastVersion = 0;
 /** The subject of `matchString`. */
 let subjectBytes = Buffer.alloc(256);
 
@@ -85,6 +88,8 @@ export class Sublist {
   private probe: MatchResult | undefined = undefined;
   private watchers: readonly SublistWatcher[] = [];
   watcherCount = 0;
+  /** Changes whenever a subscription comes or goes. */
+  version = ++lastVersion;
   count = 0;
   inserts = 0;
   removes = 0;
@@ -110,6 +115,7 @@ export class Sublist {
     sub.node = node;
     this.count++;
     this.inserts++;
+    this.version = ++lastVersion;
     if (this.resultCount > 0) this.patchResults(sub, true);
     if (this.watcherCount > 0) this.tell(sub, sub.weight);
   }
@@ -121,6 +127,7 @@ export class Sublist {
     sub.node = null;
     this.count--;
     this.removes++;
+    this.version = ++lastVersion;
     prunePath(node);
     if (node.isCached && this.resultCount > 0) this.patchResults(sub, false);
     if (this.watcherCount > 0) this.tell(sub, -sub.weight);
@@ -174,8 +181,12 @@ export class Sublist {
         return this.admit(buffer, start, end, hash);
       this.seen[slot] = hash;
     }
+    const { subs } = scratch.plain;
+    if (scratch.version === this.version && passPattern(subs[0]!.subject, buffer, start, end) > end)
+      return scratch;
     scratch.clear();
-    matchTrie(this.root, this.seed, buffer, start, end, scratch);
+    if (matchTrie(this.root, this.seed, buffer, start, end, scratch) && subs.length > 0)
+      scratch.version = this.version;
     return scratch;
   }
 
@@ -329,6 +340,9 @@ export class Sublist {
     const { subject } = sub;
     // A subject is at least as long as a pattern that matches it.
     if (subject.length > cachedBytesMax) return;
+    const bucket =
+      subject[0] === '*' || subject[0] === '>' ? -1 : this.hashOf(subject, 0) & (tokenBuckets - 1);
+    if (bucket >= 0 && this.tokenHeads[bucket] === null) return;
     if (!hasWildcard(subject)) {
       const hash = this.hashOf(subject, 0, -1);
       let result: MatchResult | null = this.resultTable[hash & (this.resultTable.length - 1)]!;
@@ -341,9 +355,8 @@ export class Sublist {
     const earned = (this.matches - this.creditedMatches) * walkCreditPerMatch;
     this.creditedMatches = this.matches;
     this.walkCredit = Math.min(walkCreditMax, this.walkCredit + earned);
-    if (subject[0] !== '*' && subject[0] !== '>') {
-      this.patchChain(this.hashOf(subject, 0) & (tokenBuckets - 1), sub, add);
-    } else {
+    if (bucket >= 0) this.patchChain(bucket, sub, add);
+    else {
       for (let i = 0; i < tokenBuckets; i++) {
         if (this.tokenHeads[i] !== null) this.patchChain(i, sub, add);
       }

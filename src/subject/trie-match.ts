@@ -15,7 +15,10 @@ const gt = 0x3e;
 const waiting: TrieNode[] = [];
 const waitingAt: number[] = [];
 
-/** Adds to `result` what matches the subject in [start, end). `seed` is that of `Sublist.hashOf`. */
+/**
+ * Adds to `result` what matches the subject in [start, end). `seed` is that of `Sublist.hashOf`. Returns true if no wildcard stood
+ * beside another way. Then all subjects that match a subscription of the result have the same result.
+ */
 export function matchTrie(
   root: TrieNode,
   seed: number,
@@ -23,7 +26,8 @@ export function matchTrie(
   start: number,
   end: number,
   result: MatchResult,
-): void {
+): boolean {
+  let isOnlyWay = true;
   /** No token is empty. Only a `>` has to ask, because it passes tokens that nobody else reads. */
   let isWellFormed: boolean | undefined;
   let node = root;
@@ -32,6 +36,8 @@ export function matchTrie(
     if (at > end) collect(node, result);
     else if (at >= 0) {
       const { fwc, buckets, pwc } = node;
+      if (fwc === null ? pwc !== null && buckets !== null : (pwc ?? buckets) !== null)
+        isOnlyWay = false;
       if (fwc !== null && (isWellFormed ??= passPattern('>', buffer, at, end) > end))
         collect(fwc, result);
       if (buckets !== null) {
@@ -52,7 +58,7 @@ export function matchTrie(
         waitingAt.push(at);
       }
     }
-    if (waiting.length === 0) return;
+    if (waiting.length === 0) return isOnlyWay;
     node = waiting.pop()!;
     at = passPattern(node.label, buffer, waitingAt.pop()!, end);
   }

@@ -57,6 +57,8 @@ export class TrieNode {
   nextInBucket: TrieNode | null = null;
   buckets: (TrieNode | null)[] | null = null;
   childCount = 0;
+  /** The pairs of buckets below this index may still share their chains. */
+  private sharedPairs = 0;
   /** The `*` and `>` children. */
   pwc: TrieNode | null = null;
   fwc: TrieNode | null = null;
@@ -100,9 +102,15 @@ export class TrieNode {
     if (node.label === '>') return (this.fwc = node);
     if (node.label === '*' || node.label.startsWith('*.')) return (this.pwc = node);
     this.buckets ??= [null, null];
-    if (this.childCount >= this.buckets.length) this.buckets = this.buckets.concat(this.buckets);
-    this.ownBucket(this.childCount);
-    const at = this.ownBucket(node.hash);
+    if (this.childCount >= this.buckets.length) {
+      this.sharedPairs = this.buckets.length;
+      this.buckets = this.buckets.concat(this.buckets);
+    }
+    const at = node.hash & (this.buckets.length - 1);
+    if (this.sharedPairs > 0) {
+      this.separate(--this.sharedPairs);
+      this.separate(at);
+    }
     node.nextInBucket = this.buckets[at]!;
     this.buckets[at] = node;
     this.childCount++;
@@ -112,8 +120,11 @@ export class TrieNode {
   removeChild(node: TrieNode): void {
     if (this.fwc === node) this.fwc = null;
     else if (this.pwc === node) this.pwc = null;
-    else if (--this.childCount === 0) this.buckets = null;
-    else this.relink(node, null);
+    else if (--this.childCount > 0) this.relink(node, null);
+    else {
+      this.buckets = null;
+      this.sharedPairs = 0;
+    }
   }
 
   /** `next` has the first token of `child`, and takes its place. */
@@ -127,7 +138,8 @@ export class TrieNode {
   /** Takes `child` out of its chain, and puts `next` there. */
   private relink(child: TrieNode, next: TrieNode | null): void {
     const buckets = this.buckets!;
-    const at = this.ownBucket(child.hash);
+    const at = child.hash & (buckets.length - 1);
+    if (this.sharedPairs > 0) this.separate(at);
     if (next !== null) next.nextInBucket = child.nextInBucket;
     let link = buckets[at]!;
     if (link === child) buckets[at] = next ?? child.nextInBucket;
@@ -137,14 +149,13 @@ export class TrieNode {
     }
   }
 
-  /** The index of the bucket for `hash`, which shares its chain with no other afterwards. */
-  private ownBucket(hash: number): number {
+  /** Afterwards this bucket shares its chain with no other. */
+  private separate(at: number): void {
     const buckets = this.buckets!;
     const mask = buckets.length - 1;
-    const at = hash & mask;
     const twin = at ^ (buckets.length >> 1);
     let node = buckets[at]!;
-    if (node !== buckets[twin]) return at;
+    if (node !== buckets[twin]) return;
     buckets[at] = buckets[twin] = null;
     while (node !== null) {
       const next: TrieNode | null = node.nextInBucket;
@@ -152,7 +163,6 @@ export class TrieNode {
       buckets[node.hash & mask] = node;
       node = next!;
     }
-    return at;
   }
 
   /**

@@ -3,7 +3,7 @@
  * One record is reused for every message (run to completion: nobody keeps it), so that the parser
  * allocates nothing. All slices are dead when the handler returns.
  */
-import { copyToMemory } from '../base/reused-memory.ts';
+import { takeMemory } from '../base/reused-memory.ts';
 
 // Shared, because each message that the server itself publishes has a record of its own.
 const noBytes = Buffer.alloc(0);
@@ -98,12 +98,15 @@ export class InboundMsg {
 
   /** The payload, for who reads it after the delivery. */
   keptPayload(): Buffer {
-    const payload = this.payload();
     if (this.isSpare) {
       this.isSpare = false;
-      return payload;
+      return this.payload();
     }
-    return copyToMemory([payload]);
+    const { buffer, byteOffset } = this.view;
+    const start = this.payloadStart + Math.max(0, this.headerSize);
+    const kept = takeMemory(this.end - 2 - start);
+    kept.set(new Uint8Array(buffer, byteOffset + start, kept.length));
+    return kept;
   }
 
   /** The subject that decides who gets it. */

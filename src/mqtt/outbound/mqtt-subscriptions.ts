@@ -2,6 +2,7 @@
 
 import { addShadows } from '../../account/shadow-subscriptions.ts';
 import { clientMaySubscribe } from '../../auth/permissions.ts';
+import { sidKey } from '../../client/sid-key.ts';
 import { ClientSubscriptions, filterFor } from '../../client/subscriptions.ts';
 import type { Connection } from '../../connection/connection.ts';
 import { findInternal } from '../../subject/find-internal.ts';
@@ -140,15 +141,15 @@ export class MqttSubscriptions {
   /** Undefined: it was there already, or the connection has ended. */
   listen(subject: string, queue: string, sid: string): Subscription | undefined {
     const { connection } = this;
-    if (connection.closed || connection.subs.has(sid)) return undefined;
+    if (connection.closed || connection.subs.has(sidKey(sid))) return undefined;
     const sub = new Subscription(connection, subject, queue, sid);
-    connection.subs.set(sid, sub);
+    connection.subs.set(sidKey(sid), sub);
     connection.account.sublist.insert(sub);
     return sub;
   }
 
   private unlisten(sid: string): void {
-    const sub = this.connection.subs.get(sid);
+    const sub = this.connection.subs.get(sidKey(sid));
     if (sub !== undefined) this.subscriptions.unsubscribe(sub);
   }
 }

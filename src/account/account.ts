@@ -6,7 +6,9 @@
 import type { AccountClaims } from '../auth/jwt/account-claims.ts';
 import { Links } from '../options/rows/account-links.ts';
 import type { AccountLimits, SubjectMappingOptions } from '../options/types.ts';
+import type { FilterTree } from '../subject/filter-tree.ts';
 import type { SubjectMappings } from '../subject/mapping.ts';
+import { SubjectMap } from '../subject/subject-map.ts';
 import type { Sublist } from '../subject/sublist.ts';
 import { wireSubject } from '../subject/tokens.ts';
 import type { AccountSpec } from './account-spec.ts';
@@ -65,8 +67,10 @@ export class Account {
   /** Who may import what from it, and what it imports: for judging new imports. */
   links: Links;
   streamImports: StreamImport[] = [];
+  /** Of the local subjects of `streamImports`; made by the first subscription that needs it. */
+  streamImportTree: FilterTree | undefined;
   serviceImports: ServiceImport[] = [];
-  serviceExports = new Map<string, ServiceExport>();
+  serviceExports = new SubjectMap<ServiceExport>();
   /** Replies due to requests that came through imports of others. */
   readonly responses: ServiceResponses;
   /** Where the server's own answers to requests of other clusters go; null when there were none. */

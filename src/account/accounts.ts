@@ -15,7 +15,7 @@ import type { SubjectMappingOptions } from '../options/types.ts';
 import type { Clock, Random, Timers } from '../platform/clock.ts';
 import { atOnce, eachInPieces, type Pieces } from '../platform/work-turns.ts';
 import { SubjectMappings } from '../subject/mapping.ts';
-import { isSubsetMatch } from '../subject/match.ts';
+import { SubjectMap } from '../subject/subject-map.ts';
 import { Sublist } from '../subject/sublist.ts';
 import { roles, Subscription } from '../subject/subscription.ts';
 import { wireSubject } from '../subject/tokens.ts';
@@ -194,7 +194,7 @@ export class Accounts {
     if (exporters.size === 0) return;
     yield* eachInPieces(this.all(), accountsPerPiece, ({ serviceImports }) => {
       for (const one of serviceImports) {
-        if (exporters.has(one.account)) one.export = findExport(one.account, one.to);
+        if (exporters.has(one.account)) one.export = one.account.serviceExports.covering(one.to);
       }
     });
   }
@@ -207,7 +207,7 @@ export class Accounts {
     links.services.clear();
     links.clearImports();
     for (const one of spec.streamExports) links.streams.set(one.subject, exportRule(one));
-    account.serviceExports = new Map();
+    account.serviceExports = new SubjectMap();
     for (const one of spec.serviceExports) {
       const { subject, responseType } = one;
       const singleton = responseType === 'singleton';
@@ -291,7 +291,7 @@ export class Accounts {
     exporter: Account,
     { from, to, mapped, share }: { from: string; to: string; mapped: string; share: boolean },
   ): void {
-    const rest = { share, export: findExport(exporter, to), random: this.parts.random };
+    const rest = { share, export: exporter.serviceExports.covering(to), random: this.parts.random };
     const service = new ServiceImport(exporter, from, to, mapped, rest);
     const sub = new Subscription(account, from, '', String(account.serviceImports.length + 1));
     sub.role = roles.service;
@@ -324,8 +324,7 @@ export class Accounts {
   private exportSystemServices(account: Account): void {
     const exports = this.exportsJetStream ? [...systemExports, jetstreamExport] : systemExports;
     for (const { subject, responseType } of exports) {
-      const known = [...account.serviceExports.keys()];
-      if (known.some((exported) => isSubsetMatch(subject, exported))) continue;
+      if (account.serviceExports.covering(subject) !== undefined) continue;
       account.serviceExports.set(subject, {
         subject,
         responseType,
@@ -368,15 +367,6 @@ function keepEqualExports(
   for (const [subject, old] of before) {
     if (isDeepStrictEqual(exports.get(subject), old)) exports.set(subject, old);
   }
-}
-
-function findExport(exporter: Account, subject: string): ServiceExport | undefined {
-  const exact = exporter.serviceExports.get(subject);
-  if (exact !== undefined) return exact;
-  for (const one of exporter.serviceExports.values()) {
-    if (isSubsetMatch(subject, one.subject)) return one;
-  }
-  return undefined;
 }
 
 function dropService(account: Account, service: ServiceImport): void {

@@ -7,6 +7,7 @@
  * that cluster has not seen the exporter's messages. JetStream uses shadows, too: streams store what is imported, and
  * mirrors and sources may get their messages that way.
  */
+import { FilterTree } from '../subject/filter-tree.ts';
 import { differBeforeWildcards, isSubsetMatch, isSubsetMatchTokens } from '../subject/match.ts';
 import { roles, Subscription } from '../subject/subscription.ts';
 import { hasWildcard, splitTokens } from '../subject/tokens.ts';
@@ -28,7 +29,9 @@ export function addShadows(account: Account, sub: Subscription): readonly Subscr
   const { streamImports } = account;
   if (streamImports.length === 0 || !wantsStreams(sub)) return [];
   const shadows: Subscription[] = [];
-  for (const imported of streamImports) {
+  account.streamImportTree ??= new FilterTree(streamImports.map(({ to }) => to));
+  for (const index of account.streamImportTree.near(sub.subject)) {
+    const imported = streamImports[index]!;
     const subject = interestIn(imported, sub.subject);
     if (subject === undefined) continue;
     const shadow = new Subscription(sub.owner, subject, sub.queue, sub.sid);
@@ -60,6 +63,7 @@ export function removeShadows(sub: Subscription): void {
 
 /** The account's stream imports changed: what its members are interested in follows. */
 export function renewShadows(account: Account): void {
+  account.streamImportTree = undefined;
   for (const member of [...account.connections, ...account.insiders]) {
     for (const sub of (member as Member).subs.values()) {
       removeShadows(sub);

@@ -83,6 +83,10 @@ export class Client implements AnyClient, ClientOperations, StreamHandler {
     return this.connection.host.options.maxControlLine;
   }
 
+  get maxPayload(): number {
+    return this.connection.maxPayload;
+  }
+
   /** Bytes held between chunks, for limits and tests. */
   get bufferedBytes(): number {
     return this.parser.bufferedBytes;

@@ -122,7 +122,7 @@ export class HttpClient extends Client implements Dialect {
   tooLarge(): HttpError {
     return new HttpError(
       413,
-      `the message exceeds max_payload, ${this.connection.maxPayload} bytes`,
+      `the message exceeds max_payload, ${this.maxPayload} bytes`,
     );
   }
 

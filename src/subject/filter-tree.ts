@@ -63,11 +63,16 @@ export class FilterTree {
     return false;
   }
 
-  /** The indexes of the filters that match a literal subject. */
+  /** The indexes of the filters that match all that `subject` matches. */
   matching(subject: string): number[] {
     return this.candidates(this.root, subject, false).filter((index) =>
       isSubsetMatch(subject, this.filters[index]!),
     );
+  }
+
+  /** In ascending order, the indexes of all filters that overlap `filter`, and perhaps of others. */
+  near(filter: string): number[] {
+    return this.candidates(this.root, filter, true).toSorted((a, b) => a - b);
   }
 
   /** `widens`: the wildcards of `filter` stand for every token, and not only for themselves. */

@@ -186,7 +186,6 @@ export class MatchResult {
     const { subs } = this.plain;
     if (subs.length > poppedMax) subs.length = 0;
     while (subs.length > 0) subs.pop();
-    this.plain.stale = true;
     while (this.groups.length > 0) this.groups.pop();
     while (this.remotes.length > 0) this.remotes.pop();
     this.remoteCount = 0;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as fc from '../base/test-support/fast-check.ts';
 import { matchesSubject, subjectsCollide } from './match.ts';
-import type { MatchResult } from './match-result.ts';
+import { type MatchResult, newScratch } from './match-result.ts';
 import { InvalidSubjectError, Sublist } from './sublist.ts';
 import { Subscription } from './subscription.ts';
 
@@ -189,6 +189,33 @@ test('reverse match finds the subscriptions that could share a message with the 
       assert.deepEqual(found.sort(), want.sort());
     }),
     { numRuns: 500 },
+  );
+});
+
+test('subjects that are seen once, one after the other, get the answers of the obvious matcher', async () => {
+  const round = fc.tuple(fc.nat(1), pattern, fc.boolean(), fc.array(literal, { minLength: 8 }));
+  await fc.assert(
+    fc.property(fc.array(round, { maxLength: 8 }), (rounds) => {
+      const lists = [1, 2].map((seed) => ({
+        list: new Sublist(seed, false),
+        subs: [] as Subscription[],
+      }));
+      const scratch = newScratch();
+      for (const [sid, [which, subject, removes, asked]] of rounds.entries()) {
+        const changed = lists[which]!;
+        changed.subs.push(new Subscription({}, subject, '', String(sid)));
+        changed.list.insert(changed.subs.at(-1)!);
+        if (removes) changed.list.remove(changed.subs.shift()!);
+        for (const { list, subs } of lists) {
+          const near = subs.flatMap((sub) =>
+            ['z', 'a', ''].map((token) => sub.subject.replace(/[*>](?![ab])/g, token)),
+          );
+          for (const one of [...near, ...asked, ...near])
+            assert.deepEqual(answer(list.matchString(one, scratch)), expected(subs, one), one);
+        }
+      }
+    }),
+    { numRuns: 300 },
   );
 });
 

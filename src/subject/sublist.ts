@@ -182,6 +182,7 @@ export class Sublist {
       this.seen[slot] = hash;
     }
     const { subs } = scratch.plain;
+    scratch.plain.stale = true;
     if (scratch.version === this.version && passPattern(subs[0]!.subject, buffer, start, end) > end)
       return scratch;
     scratch.clear();

@@ -134,12 +134,23 @@ function readTo(_context: ParseContext, node: ConfNode, reading: Reading): void 
 
 /** Reads `imports` of an account into it. */
 export function readImports(context: ParseContext, node: ConfNode, account: AccountOptions): void {
+  const services = new Map(account.serviceImports.map((one) => [keyOf(one), one]));
   for (const item of expectItems(node, 'Imports should be an array, got ')) {
-    context.guard(() => readImport(context, item, account));
+    context.guard(() => {
+      const { service, stream } = readImport(context, item);
+      if (service !== undefined) {
+        refuseSecond(item, services.get(keyOf(service)));
+        services.set(keyOf(service), service);
+        account.serviceImports.push(service);
+      }
+      if (stream !== undefined) account.streamImports.push(stream);
+    });
   }
 }
 
-function readImport(context: ParseContext, item: ConfNode, account: AccountOptions): void {
+const keyOf = ({ to, account }: ServiceImportOptions): string => JSON.stringify([to, account]);
+
+function readImport(context: ParseContext, item: ConfNode): Reading {
   const map = expectMap(item, 'Import Items should be a map with type entry, got ');
   const reading: Reading = {
     stream: undefined,
@@ -151,25 +162,14 @@ function readImport(context: ParseContext, item: ConfNode, account: AccountOptio
     allowTraceNode: undefined,
   };
   readEntries(context, map, importRows, reading);
-  if (reading.service !== undefined) {
-    refuseSecond(item, account, reading.service);
-    account.serviceImports.push(reading.service);
-  }
-  if (reading.stream !== undefined) account.streamImports.push(reading.stream);
+  return reading;
 }
 
-function refuseSecond(
-  item: ConfNode,
-  account: AccountOptions,
-  service: ServiceImportOptions,
-): void {
-  const other = account.serviceImports.find(
-    (one) => one.to === service.to && one.account === service.account,
-  );
+function refuseSecond(item: ConfNode, other: ServiceImportOptions | undefined): void {
   if (other === undefined) return;
   throw new ConfigError(
     item,
-    `Duplicate service import subject ${goQuote(service.to)}, previously used in import for ` +
+    `Duplicate service import subject ${goQuote(other.to)}, previously used in import for ` +
       `account ${goQuote(other.account)}, subject ${goQuote(other.subject)}`,
   );
 }

@@ -3,6 +3,7 @@ import { LazyMap } from '../../base/lazy-collections.ts';
 import type { Random } from '../../platform/clock.ts';
 import { eachInPieces, type Pieces } from '../../platform/work-turns.ts';
 import { isSubsetMatch, subjectsCollide } from '../../subject/match.ts';
+import { SubjectMap } from '../../subject/subject-map.ts';
 import { hasWildcard, isLiteral, splitTokens } from '../../subject/tokens.ts';
 import {
   SubjectTransform,
@@ -58,8 +59,8 @@ const keyOf = (kind: ImportKind, exporter: Links, from: string): string =>
 
 export class Links {
   readonly name: string;
-  readonly streams = new Map<string, ExportRule>();
-  readonly services = new Map<string, ServiceRule>();
+  readonly streams = new SubjectMap<ExportRule>();
+  readonly services = new SubjectMap<ServiceRule>();
   readonly streamImports: LinkedImport[] = [];
   readonly serviceImports: LinkedImport[] = [];
   /** Both kinds, by `keyOf`. */
@@ -84,37 +85,19 @@ export class Links {
     this.serviceImports.length = 0;
     this.imports.clear();
   }
-
-  /** May `importer` import the subject under one of the rules? */
-  approves(
-    rules: ReadonlyMap<string, ExportRule>,
-    importer: string,
-    subject: string,
-    token: string,
-  ): boolean {
-    const exact = rules.get(subject);
-    if (exact !== undefined) return approves(exact, importer, [], { token, subject });
-    for (const [exported, rule] of rules) {
-      if (isSubsetMatch(subject, exported)) {
-        return approves(rule, importer, splitTokens(subject), { token, subject });
-      }
-    }
-    return false;
-  }
-
-  exportsService(subject: string): boolean {
-    if (this.services.has(subject)) return true;
-    return [...this.services.keys()].some((exported) => isSubsetMatch(subject, exported));
-  }
 }
 
+/** May `importer` import the subject under one of the rules? */
 function approves(
-  rule: ExportRule,
+  rules: SubjectMap<ExportRule>,
   importer: string,
-  tokens: readonly string[],
-  { token, subject }: { token: string; subject: string },
+  subject: string,
+  token: string,
 ): boolean {
-  if (rule.position > 0) return tokens[rule.position - 1] === importer;
+  const rule = rules.covering(subject);
+  if (rule === undefined) return false;
+  if (rule.position > 0)
+    return !rules.has(subject) && splitTokens(subject)[rule.position - 1] === importer;
   if (rule.activated !== undefined) return rule.activated(importer, token, subject);
   return rule.approved === undefined || rule.approved.has(importer);
 }
@@ -219,7 +202,7 @@ function latencyProblem(
   if (noSystemAccount) return `${intro}: system account not setup`;
   const subject = one.latency.subject;
   const fail = (why: string) => `${intro} on subject ${goQuote(subject)}: ${why}`;
-  if (!isValidPublishSubject(subject) || links.exportsService(subject)) {
+  if (!isValidPublishSubject(subject) || links.services.covering(subject) !== undefined) {
     return fail('invalid publish subject');
   }
   return links.services.get(one.subject)?.singleton ? undefined : fail('bad service response type');
@@ -246,8 +229,7 @@ export function linkStream(
   token = '',
 ): string | undefined {
   const from = one.subject;
-  const allowed =
-    isValidSubject(from) && exporter.approves(exporter.streams, links.name, from, token);
+  const allowed = isValidSubject(from) && approves(exporter.streams, links.name, from, token);
   if (!allowed) return 'stream import not authorized';
   if (one.prefix !== '' && !isLiteral(one.prefix)) {
     return 'stream import prefix can not contain wildcard tokens';
@@ -288,8 +270,7 @@ function transformProblem(source: string, dest: string): string | undefined {
 function streamCycle(account: Links, to: string, visited: Set<string>): string | undefined {
   if (visited.size >= maxCycleDepth) return 'search cycle depth exhausted';
   if (account.streamImports.length === 0) return undefined;
-  const exported = [...account.streams.keys()].some((subject) => isSubsetMatch(to, subject));
-  if (!exported) return undefined;
+  if (account.streams.covering(to) === undefined) return undefined;
   for (const one of account.streamImports) {
     if (!subjectsCollide(to, one.to)) continue;
     if (visited.has(one.exporter.name)) return 'import forms a cycle';
@@ -323,7 +304,7 @@ export function linkService(
   const from = one.to || one.subject;
   const to = one.subject;
   if (!isValidSubject(from) || !isValidSubject(to)) return invalidSubject;
-  if (!exporter.approves(exporter.services, links.name, to, token)) {
+  if (!approves(exporter.services, links.name, to, token)) {
     return 'service import not authorized';
   }
   const plain = hasWildcard(to) ? untokenizeTransform(from).subject : from;

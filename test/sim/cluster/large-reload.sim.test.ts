@@ -1,7 +1,10 @@
 /** A reload of many accounts works in pieces, and changes only what differs. */
 import assert from 'node:assert/strict';
+import { Session } from 'node:inspector/promises';
 import { type TestContext, test } from 'node:test';
+import { sumOf } from '../../../bench/calls/table.ts';
 import { Accounts } from '../../../src/account/accounts.ts';
+import { startCounting, takeCalls } from '../../../src/base/test-support/count-calls.ts';
 import { Login } from '../../../src/client/login.ts';
 import { Lexer } from '../../../src/conf/lexer.ts';
 import { JetStream } from '../../../src/jetstream/local/jetstream.ts';
@@ -181,4 +184,36 @@ test('a shutdown closes many accounts with JetStream in pieces', async (t) => {
   const removed = count(JetStream, 'removeAccount');
   await time.runUntil(program.server.shutdown());
   assert.ok(removed.all >= 500 && removed.most <= 2 * 64, JSON.stringify(removed));
+});
+
+test('the work of a reload grows with the imports and subscriptions, and not with their product', async (t) => {
+  const session = new Session();
+  session.connect();
+  t.after(() => session.disconnect());
+  await startCounting(session);
+  const listOf = (count: number, entry: (kind: string, n: number) => string): string =>
+    numbers(count)
+      .flatMap((n) => [entry('stream', n), entry('service', n)])
+      .join('\n');
+  const configOf = (count: number): string =>
+    accountsOf(2, (account) =>
+      account === 0
+        ? `exports: [${listOf(count, (kind, n) => `{ ${kind}: "${kind}.${n}.*" }`)}]`
+        : `imports: [${listOf(count, (kind, n) => `{ ${kind}: { account: A0, subject: "${kind}.${n}.a" } }`)}]`,
+    );
+  const callsForEach = async (count: number): Promise<number> => {
+    const { platform, time, accounts, reload } = await start(t, configOf(count));
+    const subs = numbers(count).map((n) => `SUB stream.${n}.a ${n}\r\n`);
+    simWire(platform.network, '10.0.1.1', serverAddress, { onBytes() {}, onClose() {} }).write(
+      Buffer.from(`CONNECT {"user":"u1","pass":"p"}\r\n${subs.join('')}`),
+    );
+    await time.run(500);
+    await takeCalls(session);
+    await reload(configOf(count + 1));
+    const calls = sumOf(await takeCalls(session));
+    assert.equal(accounts.get('A0')!.sublist.reverseMatch('stream.>').length, count);
+    return calls / count;
+  };
+  const [few, many] = [await callsForEach(100), await callsForEach(600)];
+  assert.ok(many < 1.05 * few, `${few} and ${many} calls for each import`);
 });

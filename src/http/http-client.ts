@@ -120,10 +120,7 @@ export class HttpClient extends Client implements Dialect {
   }
 
   tooLarge(): HttpError {
-    return new HttpError(
-      413,
-      `the message exceeds max_payload, ${this.maxPayload} bytes`,
-    );
+    return new HttpError(413, `the message exceeds max_payload, ${this.maxPayload} bytes`);
   }
 
   /** Returns a function that unsubscribes. Subject and queue must not contain white space. */

@@ -36,8 +36,8 @@ export function matchTrie(
     if (at > end) collect(node, result);
     else if (at >= 0) {
       const { fwc, buckets, pwc } = node;
-      if (fwc === null ? pwc !== null && buckets !== null : (pwc ?? buckets) !== null)
-        isOnlyWay = false;
+      const ways = (fwc === null ? 0 : 1) + (pwc === null ? 0 : 1) + (buckets === null ? 0 : 1);
+      if (ways > 1) isOnlyWay = false;
       if (fwc !== null && (isWellFormed ??= passPattern('>', buffer, at, end) > end))
         collect(fwc, result);
       if (buckets !== null) {

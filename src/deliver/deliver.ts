@@ -17,9 +17,9 @@ import { WaysBack } from '../account/ways-back.ts';
 import { type Connection, connectionKinds } from '../connection/connection.ts';
 import type { ServerCounters } from '../connection/connection-host.ts';
 import { fitsPeerLine } from '../connection/link.ts';
-import { returnBuffer } from '../connection/out-buffer.ts';
+import { returnBuffer, takeBuffer } from '../connection/out-buffer.ts';
 import type { Random } from '../platform/clock.ts';
-import type { MatchResult, Members } from '../subject/match-result.ts';
+import { type MatchResult, type Members, newScratch } from '../subject/match-result.ts';
 import { isRenamedToClosed } from '../subject/reserved-destination.ts';
 import {
   type ImportedSubject,
@@ -31,7 +31,7 @@ import {
 import { breaksLine } from '../subject/validate.ts';
 import type { InboundMsg } from '../wire/inbound-msg.ts';
 import { Aftermath } from './aftermath.ts';
-import { borrowFor, borrowMsg, buildMsgIn, returnMsg } from './build-msg.ts';
+import { borrowMsg, buildMsgIn, bytesOf, returnMsg } from './build-msg.ts';
 import { appendCanonical, appendGeneral, appendOnce } from './encode.ts';
 import { appendForwarded } from './encode-forwarded.ts';
 import { type Courier, Forwarder, isDenied, originOf, type Passage } from './forward.ts';
@@ -96,7 +96,9 @@ export class Deliverer implements Courier {
   readonly uncheckedServers = new UncheckedServers();
   readonly gate = new InternalGate();
   private readonly forwarder: Forwarder;
-  private readonly aftermath: Aftermath;
+  private readonly aftermath = new Aftermath();
+  /** Scratch results for `deliverUncached`, which may be called in the middle of itself. */
+  private readonly scratches: MatchResult[] = [];
   /** Fan-outs in progress: imported services deliver inside a delivery. */
   private depth = 0;
   /** Receivers of the current fan-out that count as interest but not as traffic. */
@@ -110,7 +112,7 @@ export class Deliverer implements Courier {
   /** Publishes traces; wired with the system account, without one nothing is traced. */
   traces: TracePublisher | null = null;
   /** The connection whose input is being parsed. `count` brings its counters up to date for immediate readers. */
-  source: { count(): void } | null = null;
+  source: { count(nowMs: number): void } | null = null;
   /** Wall clock of this chunk of input: platform calls once per turn, not per message. */
   nowMs = 0;
   /** `no_fast_producer_stall`: messages for a stalled receiver are dropped instead. */
@@ -121,7 +123,6 @@ export class Deliverer implements Courier {
     this.counters = counters;
     this.events = events;
     this.forwarder = new Forwarder(random, this);
-    this.aftermath = new Aftermath((connection, sub) => events.onAutoUnsubscribe(connection, sub));
   }
 
   /**
@@ -134,7 +135,11 @@ export class Deliverer implements Courier {
     matched: MatchResult,
     msg: InboundMsg,
   ): number {
-    const admission = this.gate.check(from, account, msg);
+    // A released message has to be counted even if its stream is gone.
+    if (matched.plain.subs.length === 0 && !this.reaches(matched) && !mayBeMarked(msg)) return 0;
+    // In its own account a client's message was checked when it came in, with its reply subject.
+    const isChecked = from !== null && from.link === null && from.account === account;
+    const admission = isChecked ? 'admitted' : this.gate.check(from, account, msg);
     if (admission === 'refused') return 0;
     const foreign = admission === 'foreign' ? this.gate.reachOfForeign(account) : undefined;
     const { holds } = this;
@@ -189,20 +194,24 @@ export class Deliverer implements Courier {
     msg: InboundMsg,
     foreign: ForeignReach | undefined,
   ): number {
-    const isForHere = foreign === undefined || foreign.isForHere;
-    let count = 0;
-    this.depth++;
-    const uncounted = this.uncounted;
+    const { plain, groups } = matched;
+    const { uncounted } = this;
     this.uncounted = 0;
-    const plain = matched.plain;
-    if (plain.subs.length > 0 && isForHere)
-      count = this.deliverPlain(from, account, matched, plain, msg);
-    const groups = matched.groups;
+    this.depth++;
+    const canonical = msg.tailStart >= 0 && !matched.dead;
+    if (canonical && plain.stale) plain.rebuild(matched.bytes);
+    let count = 0;
+    for (let i = foreign?.isForHere === false ? -1 : plain.subs.length - 1; i >= 0; i--) {
+      const sub = plain.subs[i]!;
+      if (sub.role !== roles.client && sub.role !== roles.imported) {
+        if (this.deliverInside(from, account, sub, msg)) this.uncounted++;
+      } else if (this.trace !== null) {
+        if (this.deliverTraced(from, plain, i, msg, canonical) === 'sent') count++;
+      } else if (this.deliverTo(from, plain, i, msg, canonical)) count++;
+    }
     const near = matched.remoteCount === 0 && this.beyond === null && (from === null || !from.link);
-    if (near) {
-      for (let i = groups.length - 1; i >= 0; i--) {
-        if (this.deliverToGroup(from, account, groups[i]!.members, msg)) count++;
-      }
+    for (let i = near ? groups.length - 1 : -1; i >= 0; i--) {
+      if (this.deliverToGroup(from, account, groups[i]!.members, msg)) count++;
     }
     if (count > 0) this.countDeliveries(account, count, msg.size * count);
     const isWide = groups.length > 0 || matched.remoteCount > 0 || this.beyond !== null;
@@ -381,27 +390,6 @@ export class Deliverer implements Courier {
     account.traffic.outBytes += bytes;
   }
 
-  private deliverPlain(
-    from: Connection | null,
-    account: Account,
-    matched: MatchResult,
-    members: Members,
-    msg: InboundMsg,
-  ): number {
-    const canonical = msg.tailStart >= 0 && !matched.dead;
-    if (canonical && members.stale) members.rebuild(matched.bytes);
-    let count = 0;
-    for (let i = members.subs.length - 1; i >= 0; i--) {
-      const { role } = members.subs[i]!;
-      if (role === roles.client || role === roles.imported) {
-        if (this.trace !== null) {
-          if (this.deliverTraced(from, members, i, msg, canonical) === 'sent') count++;
-        } else if (this.deliverTo(from, members, i, msg, canonical)) count++;
-      } else if (this.deliverInside(from, account, members.subs[i]!, msg)) this.uncounted++;
-    }
-    return count;
-  }
-
   /**
    * One random member; when it cannot take the message, the next ones are tried. A group has no prepared runs, because each change
    * of its members would encode them all again.
@@ -430,32 +418,23 @@ export class Deliverer implements Courier {
     return false;
   }
 
-  /** To the server itself or over the border of an account. */
+  /** To the server itself or over the border of an account. `imported` is null once the message has its subject of this side. */
   private deliverInside(
     from: Connection | null,
     account: Account,
     sub: Subscription,
     msg: InboundMsg,
+    imported = sub.imported,
   ): boolean {
     if (sub.closed) return false;
     // Requests cross the border of accounts where they are published; replies find their way everywhere.
     if (sub.role === roles.service && from !== null && isFromCluster(from)) return false;
     if (sub.scope === scopes.others && from === null) return false;
     if (this.marked?.msg === msg && isHeldFor(sub.sink, this.marked.marks)) return false;
+    if (imported !== null) return this.deliverImported(from, sub, imported, msg);
     sub.delivered++;
-    if (sub.role !== roles.internal) {
+    if (sub.role !== roles.internal)
       return this.services?.process(from, account, sub, msg) ?? false;
-    }
-    if (sub.imported !== null) return this.deliverImported(from, sub, sub.imported, msg);
-    return this.deliverInternal(from, account, sub, msg);
-  }
-
-  private deliverInternal(
-    from: Connection | null,
-    account: Account,
-    sub: Subscription,
-    msg: InboundMsg,
-  ): boolean {
     if (msg.replyWay > 0) this.noteWayBack(account, msg);
     if (this.trace?.only === true) return sub.traceSink === null || sub.traceSink(from, msg);
     if (sub.sink !== null) return sub.sink(from, msg);
@@ -484,7 +463,7 @@ export class Deliverer implements Courier {
     const renamed =
       shown === subject ? msg : borrowMsg(shown, msg.reply(), msg.payload(), msg.header());
     if (isUntraced) this.trace = null;
-    const taken = this.deliverInternal(from, account, sub, renamed);
+    const taken = this.deliverInside(from, account, sub, renamed, null);
     if (renamed !== msg) returnMsg(renamed);
     this.trace = trace;
     return taken;
@@ -523,7 +502,7 @@ export class Deliverer implements Courier {
     to.lastActivityMs = this.nowMs;
     if (to.responses !== undefined && msg.hasReply) to.responses.onDelivered(msg.reply());
     if (msg.replyWay > 0) this.noteWayBack(to, msg);
-    if (msg.hasReply && from !== null && from.link !== null && isMeasured(msg)) {
+    if (from !== null && from.link !== null && msg.hasReply && isMeasured(msg)) {
       noteRequest(to, msg, this.nowMs);
     }
     if (to.trace) traceDelivery(to, sub, msg);
@@ -602,7 +581,9 @@ export class Deliverer implements Courier {
     if (this.depth === 1) this.events.onAutoUnsubscribe(to, sub);
     else {
       sub.filter = nothingMore;
-      this.aftermath.finish(to, sub);
+      this.aftermath.addDrop(() => {
+        if (!sub.closed) this.events.onAutoUnsubscribe(to, sub);
+      });
     }
   }
 
@@ -619,7 +600,7 @@ export class Deliverer implements Courier {
 
   /**
    * Publishes for the server itself. `header` is a complete block ending in CRLFCRLF. It is no part
-   * of the trace of the message it may follow from.
+   * of the trace of the message it may follow from. Only what `isOfRaft` reaches Raft's subjects.
    */
   publish(
     account: Account,
@@ -627,31 +608,19 @@ export class Deliverer implements Courier {
     reply: string,
     payload: Buffer,
     header?: Buffer,
+    isOfRaft = false,
   ): number {
     // Subjects are made of names that clients have chosen. This one would be several words or lines of the protocol.
-    if (breaksLine(subject) || breaksLine(reply)) return 0;
-    const memory = borrowFor(subject, reply, payload, header);
-    const count = this.deliverOwn(account, buildMsgIn(memory, subject, reply, payload, header));
-    returnBuffer(memory);
-    return count;
-  }
-
-  /** The same for a Raft group. Nothing else that this server sends reaches Raft's subjects. */
-  publishForRaft(account: Account, subject: string, reply: string, payload: Buffer): void {
-    if (breaksLine(subject) || breaksLine(reply)) return;
-    const memory = borrowFor(subject, reply, payload, undefined);
-    const msg = buildMsgIn(memory, subject, reply, payload, undefined);
-    this.gate.ofRaft = msg;
-    this.deliverOwn(account, msg);
-    this.gate.ofRaft = null;
-    returnBuffer(memory);
-  }
-
-  private deliverOwn(account: Account, msg: InboundMsg): number {
+    if (breaksLine(subject) || (reply !== '' && breaksLine(reply))) return 0;
+    const memory = takeBuffer(bytesOf(subject, reply, payload, header), false);
+    const msg = buildMsgIn(memory, subject, reply, payload, header);
     const { trace } = this;
     this.trace = null;
+    if (isOfRaft) this.gate.ofRaft = msg;
     const count = this.deliverUncached(null, account, msg);
+    if (isOfRaft) this.gate.ofRaft = null;
     this.trace = trace;
+    returnBuffer(memory);
     return count;
   }
 
@@ -662,12 +631,13 @@ export class Deliverer implements Courier {
       const way = waysBack.find(msg.destination(), this.nowMs);
       if (way !== '') return this.respond(null, account, msg, way) ? 1 : 0;
     }
+    const scratch = this.scratches.pop() ?? newScratch();
     const matched =
       msg.toEnd > msg.toStart
-        ? sublist.matchUncached(msg.buffer, msg.toStart, msg.toEnd)
-        : sublist.matchUncached(msg.buffer, msg.subjectStart, msg.subjectEnd);
-    const count = this.reaches(matched) ? this.deliver(from, account, matched, msg) : 0;
-    sublist.release(matched);
+        ? sublist.match(msg.buffer, msg.toStart, msg.toEnd, scratch)
+        : sublist.match(msg.buffer, msg.subjectStart, msg.subjectEnd, scratch);
+    const count = this.deliver(from, account, matched, msg);
+    this.scratches.push(scratch);
     return count;
   }
 
@@ -706,7 +676,7 @@ export class Deliverer implements Courier {
   /** Called when all receivers have the message. */
   private settle(): void {
     if (this.aftermath.running) return;
-    this.source?.count();
+    this.source?.count(this.nowMs);
     this.aftermath.run();
   }
 }

@@ -4,6 +4,7 @@
  * What a NATS client would be told in `-ERR` is thrown as `HttpError`.
  */
 import { Client, type ClientContext } from '../client/client.ts';
+import { sidKey } from '../client/sid-key.ts';
 import type { CloseReason } from '../connection/close-reason.ts';
 import type { Connection } from '../connection/connection.ts';
 import type { Dialect } from '../connection/dialect.ts';
@@ -124,14 +125,18 @@ export class HttpClient extends Client implements Dialect {
 
   /** Returns a function that unsubscribes. Subject and queue must not contain white space. */
   subscribe(subject: string, queue: string, receiver: Receiver): () => void {
+    const { connection } = this;
     this.checkLine(subject, queue);
     const sid = String(++this.lastSid);
     const line = `${subject} ${queue} ${sid}`;
-    if (this.traceIn) this.connection.traceIn('SUB', line);
+    if (this.traceIn) connection.traceIn('SUB', line);
     this.receivers.set(sid, receiver);
     const unsubscribe = (): void => {
-      if (this.receivers.delete(sid)) this.subscriptions.processUnsub(sid);
+      if (!this.receivers.delete(sid)) return;
+      this.subscriptions.processUnsub(sid);
+      connection.noteInput(connection.host.clock.nowMs());
     };
+    connection.noteInput(connection.host.clock.nowMs());
     try {
       this.perform(() => this.subscriptions.processSub(line));
     } catch (error) {
@@ -209,7 +214,7 @@ export class HttpClient extends Client implements Dialect {
     super.dropForbidden();
     this.refusal = '';
     for (const [sid, receiver] of this.receivers) {
-      if (this.connection.subs.has(sid)) continue;
+      if (this.connection.subs.has(sidKey(sid))) continue;
       this.receivers.delete(sid);
       receiver.onEnd(new HttpError(403, 'the user may no longer subscribe to this subject'));
     }

@@ -14,7 +14,7 @@ async function fill(world: ApiWorld): Promise<void> {
   await world.publish('s.a', 'x', two);
   await world.publish('s.a');
   // No message tells of the first id any more.
-  await world.ask('STREAM.MSG.DELETE.S', { seq: 1 });
+  await world.ask('STREAM.MSG.DELETE.S', { seq: 1, no_erase: true });
 }
 
 test('after a clean stop ids come from a file, and no message is read for them', () =>
@@ -23,6 +23,16 @@ test('after a clean stop ids come from a file, and no message is read for them',
     await world.restart();
     assert.equal((await world.publish('s.a', 'x', one)).duplicate, true);
     assert.equal((await world.publish('s.a', 'x', two)).seq, 2);
+  }));
+
+test('the id of an erased message finds duplicates until the stop, and is not written', () =>
+  new ApiWorld().run(async (world) => {
+    await fill(world);
+    await world.ask('STREAM.MSG.DELETE.S', { seq: 2 });
+    assert.equal((await world.publish('s.a', 'x', two)).duplicate, true);
+    await world.restart();
+    assert.ok(!world.platform.disk.readFileSync(file).includes('two'));
+    assert.equal((await world.publish('s.a', 'x', one)).duplicate, true);
   }));
 
 test('what came after the file was written is read from messages', () =>

@@ -8,6 +8,7 @@ interface Buffer {
   latin1Slice(start?: number, end?: number): string;
   utf8Slice(start?: number, end?: number): string;
   latin1Write(text: string, offset?: number, length?: number): number;
+  utf8Write(text: string, offset?: number, length?: number): number;
 }
 /** The part of WebAssembly that the arena uses; Node's types leave it to the DOM's. */
 declare namespace WebAssembly {

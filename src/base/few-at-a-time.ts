@@ -16,6 +16,7 @@ export class FewAtATime {
   private max: number;
   private readonly share: ShareRule | undefined;
   private underWay = 0;
+  private waiting = 0;
   /** The owners that have work, in the order of their turns. */
   private readonly lines = new Map<object, Line>();
 
@@ -46,59 +47,76 @@ export class FewAtATime {
   }
 
   async runFor<T>(owner: object, work: () => Promise<T>, signal?: AbortSignal): Promise<T> {
-    const line = this.lines.get(owner) ?? { underWay: 0, waiting: [] };
-    if (line.waiting.length === 0 && this.admits(line)) this.takePlace(owner, line);
-    else await this.wait(owner, line, signal);
+    if (!this.tryEnter(owner)) await this.wait(owner, signal);
     try {
       return await work();
     } finally {
-      this.underWay--;
-      line.underWay--;
-      this.forgetIdle(owner, line);
-      this.beginWaiting();
+      this.leave(owner);
     }
   }
 
-  private admits(line: Line): boolean {
-    return !this.isBusy && this.share?.(line.underWay, this.underWay) !== false;
+  /** For work with callbacks. `begin` is called when the owner has a place, which it gives back with `leave`. */
+  enter(owner: object, begin: () => void): void {
+    if (this.tryEnter(owner)) begin();
+    else this.join(owner, begin);
   }
 
-  private takePlace(owner: object, line: Line): void {
+  leave(owner: object): void {
+    const line = this.lines.get(owner)!;
+    this.underWay--;
+    if (--line.underWay + line.waiting.length === 0) this.lines.delete(owner);
+    if (this.waiting > 0) this.beginWaiting();
+  }
+
+  private tryEnter(owner: object): boolean {
+    const line = this.lines.get(owner) ?? { underWay: 0, waiting: [] };
+    return line.waiting.length === 0 && this.takePlace(owner, line);
+  }
+
+  /** False: the limit or the share rule does not allow it. */
+  private takePlace(owner: object, line: Line): boolean {
+    if (this.underWay >= this.max || this.share?.(line.underWay, this.underWay) === false)
+      return false;
     this.underWay++;
     line.underWay++;
     this.lines.delete(owner);
     this.lines.set(owner, line);
-  }
-
-  private forgetIdle(owner: object, line: Line): void {
-    if (line.underWay + line.waiting.length === 0) this.lines.delete(owner);
+    return true;
   }
 
   private beginWaiting(): void {
     // An owner that takes a place moves to the end, where this loop meets it again.
     for (const [owner, line] of this.lines) {
-      if (this.isBusy) return;
-      if (line.waiting.length === 0 || !this.admits(line)) continue;
-      this.takePlace(owner, line);
+      if (this.underWay >= this.max) return;
+      if (line.waiting.length === 0 || !this.takePlace(owner, line)) continue;
+      this.waiting--;
       line.waiting.shift()!();
     }
   }
 
-  private wait(owner: object, line: Line, signal: AbortSignal | undefined): Promise<void> {
+  private join(owner: object, begin: () => void): Line {
+    const line = this.lines.get(owner) ?? { underWay: 0, waiting: [] };
+    this.lines.set(owner, line);
+    this.waiting++;
+    line.waiting.push(begin);
+    return line;
+  }
+
+  private wait(owner: object, signal: AbortSignal | undefined): Promise<void> {
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted();
       const begin = (): void => {
-        signal?.removeEventListener('abort', leave);
+        signal?.removeEventListener('abort', giveUp);
         resolve();
       };
-      const leave = (): void => {
+      const giveUp = (): void => {
+        this.waiting--;
         line.waiting.splice(line.waiting.indexOf(begin), 1);
-        this.forgetIdle(owner, line);
+        if (line.underWay + line.waiting.length === 0) this.lines.delete(owner);
         reject(signal?.reason);
       };
-      signal?.addEventListener('abort', leave);
-      line.waiting.push(begin);
-      this.lines.set(owner, line);
+      const line = this.join(owner, begin);
+      signal?.addEventListener('abort', giveUp);
     });
   }
 }

@@ -3,7 +3,7 @@
  * of the WebAssembly module (highway-hash-wasm.ts), no allocation, about 0.15 µs for a message of 128 bytes.
  *
  * A record does not hash its length word, the length of its subject and that of
- * its header: `sealRecord` and `checkRecord` know the layout and copy around them. Whoever hashes something
+ * its header: `sealRecord` and `checkRecord` know the layout and close these gaps in the copy. Whoever hashes something
  * else uses `hash64`.
  *
  * The module hashes one input at a time, from begin to end in one call of ours: nothing is shared between
@@ -44,10 +44,9 @@ export const subjectLengthAt = 20;
 const subjectAt = 22;
 
 const instance = instantiateHighway();
-const memory = instance?.memory ?? Buffer.alloc(0);
+const memory = instance?.memory ?? Buffer.alloc(checksumBytes);
+/** After a hash, its first 8 bytes are the result. */
 const target = new DataView(memory.buffer, memory.byteOffset, memory.byteLength);
-const result = Buffer.alloc(checksumBytes);
-const resultView = new DataView(result.buffer, result.byteOffset, checksumBytes);
 const loaded: { key: HighwayKey | undefined } = { key: undefined };
 /** From this length on `Buffer.copy` is faster than words. */
 const wordCopyMax = 192;
@@ -65,8 +64,7 @@ function look(buffer: Buffer): void {
 }
 
 function load(key: HighwayKey): void {
-  if (loaded.key === key) return;
-  key.bytes.copy(memory, keyAt);
+  memory.set(key.bytes, keyAt);
   loaded.key = key;
 }
 
@@ -155,12 +153,10 @@ export function hashedContent(key: HighwayKey, file: Buffer): Buffer | undefined
 
 /** Writes the checksum into the last 8 bytes of a record that is complete otherwise. Throws RangeError when it is none. */
 export function sealRecord(key: HighwayKey, buffer: Buffer, start: number, length: number): void {
-  const from = hashRecord(key, buffer, start, length);
-  if (from === undefined) throw new RangeError('not a record');
-  const { view } = source;
+  if (!hashRecord(key, buffer, start, length)) throw new RangeError('not a record');
   const at = source.offset + start + length - checksumBytes;
-  view.setUint32(at, from.getUint32(0, true), true);
-  view.setUint32(at + 4, from.getUint32(4, true), true);
+  source.view.setInt32(at, target.getInt32(0, true), true);
+  source.view.setInt32(at + 4, target.getInt32(4, true), true);
 }
 
 /** Whether `length` bytes from `start` are a record whose lengths fit and whose checksum is right. */
@@ -170,13 +166,14 @@ export function checkRecord(
   start: number,
   length: number,
 ): boolean {
-  const from = hashRecord(key, buffer, start, length);
-  if (from === undefined) return false;
-  const { view } = source;
-  const at = source.offset + start + length - checksumBytes;
+  const end = start + length - checksumBytes;
+  return hashRecord(key, buffer, start, length) && isResult(source.view, source.offset + end);
+}
+
+function isResult(view: DataView, at: number): boolean {
   return (
-    view.getUint32(at, true) === from.getUint32(0, true) &&
-    view.getUint32(at + 4, true) === from.getUint32(4, true)
+    view.getInt32(at, true) === target.getInt32(0, true) &&
+    view.getInt32(at + 4, true) === target.getInt32(4, true)
   );
 }
 
@@ -202,80 +199,59 @@ export class RecordChecks {
 
   check(start: number, length: number): boolean {
     if (this.copied === 0) return checkRecord(this.key, this.buffer, start, length);
-    const { view } = this;
     if (length < recordBytesMin || start < 0 || start + length > this.copied) return false;
-    const subject = view.getUint16(start + subjectLengthAt, true);
-    const hasHeader = view.getUint8(start + 3) >= 0x80;
-    const body = start + subjectAt + subject + (hasHeader ? 4 : 0);
     const end = start + length - checksumBytes;
-    if (body > end || (hasHeader && view.getUint32(body - 4, true) > end - body)) return false;
-    // The front of the record moves up to its body, over the two lengths that are not hashed.
-    const from = body - subject - 16;
-    if (hasHeader) {
-      for (let i = 0; i < subject; i++) {
-        memory[inputAt + from + 16 + i] = view.getUint8(start + subjectAt + i);
-      }
-    }
-    copyWords(view, start + 4, inputAt + from, 16);
-    instance?.hash(inputAt + from, end - from, flags.begin | flags.finish);
-    return (
-      view.getInt32(end, true) === target.getInt32(0, true) &&
-      view.getInt32(end + 4, true) === target.getInt32(4, true)
-    );
+    return hashCopy(this.view, start, end, inputAt + start) && isResult(this.view, end);
   }
 }
 
-/** A view whose first 8 bytes are the hash; undefined when the lengths inside the record do not fit. */
-function hashRecord(
-  key: HighwayKey,
-  buffer: Buffer,
-  start: number,
-  length: number,
-): DataView | undefined {
-  if (length < recordBytesMin || start < 0 || start + length > buffer.length) return undefined;
+/** Leaves the hash in `target`. False: the lengths inside the record do not fit. */
+function hashRecord(key: HighwayKey, buffer: Buffer, start: number, length: number): boolean {
+  if (length < recordBytesMin || start < 0 || start + length > buffer.length) return false;
   if (source.buffer !== buffer) look(buffer);
+  const end = length - checksumBytes;
+  if (instance === undefined || length > inputBytesMax) return hashParts(key, buffer, start, end);
+  if (loaded.key !== key) load(key);
   const { view } = source;
   const at = source.offset + start;
-  const subject = view.getUint16(at + subjectLengthAt, true);
-  const hasHeader = view.getUint8(at + 3) >= 0x80;
-  const body = subjectAt + subject + (hasHeader ? 4 : 0);
-  const end = length - checksumBytes;
-  if (body > end) return undefined;
-  if (hasHeader && view.getUint32(at + body - 4, true) > end - body) return undefined;
-  const hashed = 16 + subject + end - body;
-  if (instance === undefined || hashed > inputBytesMax) {
-    return hashParts(key, buffer, start, subject, body, end);
+  if (length >= wordCopyMax) buffer.copy(memory, inputAt, start, start + end);
+  else {
+    // The last word may reach into the checksum.
+    for (let i = 0; i < end; i += 4)
+      target.setInt32(inputAt + i, view.getInt32(at + i, true), true);
   }
-  load(key);
-  // Words may run over the end of a part: its successor overwrites that, and behind the last lies the checksum.
-  copyWords(view, at + 4, inputAt, 16);
-  copyWords(view, at + subjectAt, inputAt + 16, subject);
-  const to = inputAt + 16 + subject;
-  if (end - body < wordCopyMax) copyWords(view, at + body, to, end - body);
-  else buffer.copy(memory, to, start + body, start + end);
-  instance.hash(inputAt, hashed, flags.begin | flags.finish);
-  return target;
+  return hashCopy(view, at, at + end, inputAt);
 }
 
-function copyWords(from: DataView, at: number, to: number, length: number): void {
-  for (let i = 0; i < length; i += 4) target.setInt32(to + i, from.getInt32(at + i, true), true);
+/**
+ * The same for a record of which the module has a copy at `copyAt`. The front of the copy moves up to its body, over the two
+ * lengths that are not hashed.
+ */
+function hashCopy(view: DataView, at: number, end: number, copyAt: number): boolean {
+  const subject = view.getUint16(at + subjectLengthAt, true);
+  const body = bodyOf(view, at, end);
+  if (body < 0) return false;
+  const to = copyAt + body - at - subject - 16;
+  for (let i = 0; i < 16; i += 4) target.setInt32(to + i, view.getInt32(at + 4 + i, true), true);
+  if (body > at + subjectAt + subject)
+    for (let i = 0; i < subject; i++) memory[to + 16 + i] = view.getUint8(at + subjectAt + i);
+  instance?.hash(to, 16 + subject + end - body, flags.begin | flags.finish);
+  return true;
+}
+
+/** Where the header or payload of the record at `at` begins; -1 if its lengths do not fit before its checksum at `end`. */
+function bodyOf(view: DataView, at: number, end: number): number {
+  const hasHeader = view.getUint8(at + 3) >= 0x80;
+  const body = at + subjectAt + view.getUint16(at + subjectLengthAt, true) + (hasHeader ? 4 : 0);
+  return body > end || (hasHeader && view.getUint32(body - 4, true) > end - body) ? -1 : body;
 }
 
 /** The slow way: long records, and no WebAssembly. */
-function hashParts(
-  key: HighwayKey,
-  buffer: Buffer,
-  start: number,
-  subject: number,
-  body: number,
-  end: number,
-): DataView {
-  const hash = hash64(
-    key,
-    buffer.subarray(start + 4, start + 20),
-    buffer.subarray(start + subjectAt, start + subjectAt + subject),
-    buffer.subarray(start + body, start + end),
-  );
-  hash.copy(result);
-  return resultView;
+function hashParts(key: HighwayKey, buffer: Buffer, start: number, end: number): boolean {
+  const record = buffer.subarray(start, start + end);
+  const body = bodyOf(new DataView(record.buffer, record.byteOffset, end), 0, end);
+  if (body < 0) return false;
+  const subject = record.subarray(subjectAt, subjectAt + record.readUInt16LE(subjectLengthAt));
+  memory.set(hash64(key, record.subarray(4, subjectLengthAt), subject, record.subarray(body)));
+  return true;
 }

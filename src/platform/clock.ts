@@ -69,7 +69,7 @@ export function afterWallTime(
 
 /** Work at the end of the loop turn, after every readable socket was served. */
 export interface Scheduler {
-  /** Runs `callback` once, in the check phase of this turn. */
+  /** Runs `callback` once, in the check phase of this turn. Promises that it resolves may go on only after the later callbacks. */
   endOfTurn(callback: () => void): void;
   /** Runs `callback` soon, after I/O had its chance: long work uses it through `work-turns.ts`. */
   yieldThen(callback: () => void): void;

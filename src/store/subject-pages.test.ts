@@ -8,6 +8,7 @@ import { FilterSets } from './filter-set.ts';
 import { SubjectIndex } from './format/subject-index.ts';
 import { SubjectPages } from './subject-pages.ts';
 import { SubjectQuestions } from './subject-questions.ts';
+import { setFields } from './test-support/set-fields.ts';
 
 const limit = 100;
 const keys = 1000;
@@ -39,7 +40,7 @@ class PageWorld {
   }
 
   add(subject: string): void {
-    this.index.setTotal(this.index.ensureText(subject), 1);
+    setFields(this.index, this.index.ensureText(subject), { total: 1 });
   }
 
   remove(subject: string): void {

@@ -67,10 +67,8 @@ export class SubjectPages {
   }
 
   private tell(entry: number, page: SubjectPage): void {
-    const { index } = this;
-    const start = index.keyStart(entry);
-    const end = start + index.keyLength(entry);
-    page.visit(index.keyBuffer(entry), start, end, index.total(entry));
+    const { buffer, start, length } = this.index.key(entry);
+    page.visit(buffer, start, start + length, this.index.total(entry));
   }
 
   private markAt(filter: string, offset: number): Mark | undefined {

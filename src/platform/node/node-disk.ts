@@ -1,5 +1,4 @@
 import * as fs from 'node:fs';
-import { promisify } from 'node:util';
 import { activity } from '../activity.ts';
 import type { Disk } from '../disk.ts';
 import { hasDurableWrites, onceClosed, syncIfPossible } from '../files/disk-differences.ts';
@@ -15,21 +14,19 @@ function isMissing(error: unknown): boolean {
   return code === 'ENOENT' || code === 'ENOTDIR';
 }
 
-const openDescriptor = promisify(fs.open);
-const syncDescriptor = promisify(fs.fsync);
-
-async function syncDirectory(path: string): Promise<boolean> {
-  // Windows can neither open nor sync a directory; NTFS journals its entries.
-  if (process.platform === 'win32') return true;
-  return syncIfPossible(async () => {
-    const fd = await openDescriptor(path, 'r');
-    try {
-      activity.syncs++;
-      await syncDescriptor(fd);
-    } finally {
-      // Nothing is left to write, so this costs less than waking another thread for it.
-      fs.closeSync(fd);
-    }
+function syncEntries(path: string, done: (error: Error | null) => void): void {
+  fs.open(path, 'r', (error, fd) => {
+    if (error) return done(error);
+    activity.syncs++;
+    fs.fsync(fd, (failure) => {
+      try {
+        // Nothing is left to write, so this costs less than waking another thread for it.
+        fs.closeSync(fd);
+      } catch (closing) {
+        return done(closing as Error);
+      }
+      done(failure);
+    });
   });
 }
 
@@ -40,14 +37,14 @@ async function readFile({ thread, inPool }: DiskLane, path: string): Promise<Buf
   const bytes = await thread.run('readFile', path);
   return bytes
     ? Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
-    : inPool(() => fs.promises.readFile(path));
+    : inPool<Buffer>((done) => fs.readFile(path, done));
 }
 
 async function statOrUndefined({ thread, inPool }: DiskLane, path: string) {
   try {
     const task = thread.run('stat', path);
     if (task !== undefined) return await task;
-    const stat = await inPool(() => fs.promises.stat(path));
+    const stat = await inPool<fs.Stats>((done) => fs.stat(path, done));
     return { size: stat.size, isDirectory: stat.isDirectory(), mtimeMs: stat.mtimeMs };
   } catch (error) {
     if (isMissing(error)) return undefined;
@@ -67,27 +64,35 @@ const diskOn = (lane: DiskLane): Disk => ({
     NodeFile.open(lane, path, mode, permissions),
   readFile: (path) => readFile(lane, path),
   writeFile: (path, data, permissions = DEFAULT_PERMISSIONS) =>
-    lane.inPool(() => fs.promises.writeFile(path, data, { mode: permissions })),
+    lane.inPool((done) => fs.writeFile(path, data, { mode: permissions }, done)),
   writeAndRename(from, to, data, permissions) {
     // Windows may refuse a rename for a moment.
     if (data.length > taskBytesMax || process.platform === 'win32') return undefined;
     return lane.thread.run('writeAndRename', from, to, new Uint8Array(data), permissions);
   },
-  rename: (from, to) => whenClosed(() => lane.inPool(() => fs.promises.rename(from, to))),
-  unlink: (path) => whenClosed(() => lane.inPool(() => fs.promises.unlink(path))),
+  rename: (from, to) => whenClosed(() => lane.inPool((done) => fs.rename(from, to, done))),
+  unlink: (path) => whenClosed(() => lane.inPool((done) => fs.unlink(path, done))),
   async mkdir(path, { recursive = false, permissions = DIRECTORY_PERMISSIONS } = {}) {
     const task = recursive ? undefined : lane.thread.run('mkdir', path, permissions);
-    await (task ?? lane.inPool(() => fs.promises.mkdir(path, { recursive, mode: permissions })));
+    await (task ??
+      lane.inPool<string>((done) => fs.mkdir(path, { recursive, mode: permissions }, done)));
   },
   rmdir: (path, isEmptied) =>
-    whenClosed(() => lane.inPool(() => fs.promises.rmdir(path)), isEmptied),
+    whenClosed(
+      () => lane.inPool((done) => fs.rmdir(path, done)),
+      isEmptied,
+    ),
   readdir: (path) =>
-    lane.thread.run('readdir', path) ?? lane.inPool(() => fs.promises.readdir(path)),
+    lane.thread.run('readdir', path) ?? lane.inPool<string[]>((done) => fs.readdir(path, done)),
   stat: (path) => statOrUndefined(lane, path),
   hold,
   isHeld,
   ...(openAlone === undefined ? { isGone, scopeOf } : { openAlone }),
-  syncDirectory: (path) => lane.inPool(() => syncDirectory(path)),
+  syncDirectory(path) {
+    // Windows can neither open nor sync a directory; NTFS journals its entries.
+    if (process.platform === 'win32') return Promise.resolve(true);
+    return syncIfPossible(() => lane.inPool((done) => syncEntries(path, done)));
+  },
   syncDirectoryInLine(path) {
     const task = process.platform === 'win32' ? undefined : syncThread.run('syncDirectory', path);
     if (task !== undefined) activity.syncs++;

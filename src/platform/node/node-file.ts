@@ -1,10 +1,9 @@
-/** An open file. It uses descriptors and callbacks, because the promises of `fs` take twice the time on our side of the call. */
+/** An open file. */
 import * as fs from 'node:fs';
-import { promisify } from 'node:util';
 import { fileErrorText } from '../../base/error-text.ts';
 import { activity } from '../activity.ts';
 import type { FileHandle, FileNote } from '../disk.ts';
-import type { DiskLane } from './disk-lanes.ts';
+import type { DiskLane, PoolCall } from './disk-lanes.ts';
 import { isRealNode } from './is-node.ts';
 import { inBatchIfCrowded, journalThread, syncThread } from './node-file-threads.ts';
 import { performance } from './real-time.ts';
@@ -41,15 +40,6 @@ function withPath(error: NodeJS.ErrnoException, path: string): NodeJS.ErrnoExcep
 /** Up to this size, a read or write may be copied to and from the thread for files. */
 const smallBytes = 16 << 10;
 
-const calls = {
-  open: promisify(fs.open),
-  close: promisify(fs.close),
-  stat: promisify(fs.fstat),
-  sync: promisify(fs.fsync),
-  datasync: promisify(fs.fdatasync),
-  truncate: promisify(fs.ftruncate),
-};
-
 export class NodeFile implements FileHandle {
   private fd: number;
   private readonly path: string;
@@ -73,14 +63,19 @@ export class NodeFile implements FileHandle {
     mode: string,
     permissions: number,
   ): Promise<NodeFile> {
-    const alone = (): Promise<number> => lane.inPool(() => calls.open(path, mode, permissions));
+    const alone = () => lane.inPool<number>((done) => fs.open(path, mode, permissions, done));
     const fd = await inBatchIfCrowded(lane.thread, alone, 'open', path, mode, permissions);
     return new NodeFile(lane, fd, path, 0);
   }
 
   static async openDurable(lane: DiskLane, path: string): Promise<NodeFile> {
     const flags = fs.constants.O_RDWR | fs.constants.O_DSYNC;
-    return new NodeFile(lane, await lane.inPool(() => calls.open(path, flags)), path, 1);
+    return new NodeFile(
+      lane,
+      await lane.inPool<number>((done) => fs.open(path, flags, done)),
+      path,
+      1,
+    );
   }
 
   get descriptor(): number {
@@ -100,25 +95,15 @@ export class NodeFile implements FileHandle {
   }
 
   /** The journal's writes do not wait behind all the reads of other files. */
-  private counted(
-    begin: (done: (error: Error | null, count: number) => void) => void,
-  ): Promise<number> {
-    const call = (): Promise<number> =>
-      new Promise((resolve, reject) =>
-        begin((error, count) => (error === null ? resolve(count) : reject(error))),
-      );
+  private inPool<T = void>(call: PoolCall<T>): Promise<T> {
     return this.lane.inPool(call, this.syncsPerWrite > 0 ? this : undefined);
-  }
-
-  private callInPool<T>(work: (fd: number) => Promise<T>): Promise<T> {
-    return this.call((fd) => this.lane.inPool(() => work(fd)));
   }
 
   /** Reads in the middle of a file may wait for the disk, so they stay with Node's threads, which wait side by side. */
   read(buffer: Uint8Array, offset: number, length: number, position: number): Promise<number> {
     return this.call(async (fd) => {
       const alone = () =>
-        this.counted((done) => fs.read(fd, buffer, offset, length, position, done));
+        this.inPool<number>((done) => fs.read(fd, buffer, offset, length, position, done));
       try {
         const isSmallFile = position === 0 && length <= smallBytes;
         const read = await (isSmallFile
@@ -137,7 +122,7 @@ export class NodeFile implements FileHandle {
     activity.syncs += this.syncsPerWrite;
     return this.call((fd) => {
       const alone = () =>
-        this.counted((done) => fs.write(fd, buffer, offset, length, position, done));
+        this.inPool<number>((done) => fs.write(fd, buffer, offset, length, position, done));
       if (this.syncsPerWrite > 0 || length > smallBytes) return alone();
       const text = Buffer.from(buffer.buffer, buffer.byteOffset + offset, length).latin1Slice();
       return inBatchIfCrowded(this.lane.thread, alone, 'write', fd, text, position);
@@ -169,12 +154,12 @@ export class NodeFile implements FileHandle {
 
   writev(buffers: readonly Uint8Array[], position: number): Promise<number> {
     activity.syncs += this.syncsPerWrite;
-    return this.call((fd) => this.counted((done) => fs.writev(fd, buffers, position, done)));
+    return this.call((fd) => this.inPool<number>((done) => fs.writev(fd, buffers, position, done)));
   }
 
   datasync(): Promise<void> {
     activity.syncs++;
-    return this.callInPool(calls.datasync);
+    return this.call((fd) => this.inPool((done) => fs.fdatasync(fd, done)));
   }
 
   datasyncInLine(): Promise<void> | undefined {
@@ -185,15 +170,15 @@ export class NodeFile implements FileHandle {
 
   sync(): Promise<void> {
     activity.syncs++;
-    return this.callInPool(calls.sync);
+    return this.call((fd) => this.inPool((done) => fs.fsync(fd, done)));
   }
 
   truncate(length: number): Promise<void> {
-    return this.callInPool((fd) => calls.truncate(fd, length));
+    return this.call((fd) => this.inPool((done) => fs.ftruncate(fd, length, done)));
   }
 
   async size(): Promise<number> {
-    return (await this.callInPool((fd) => calls.stat(fd))).size;
+    return (await this.call((fd) => this.inPool<fs.Stats>((done) => fs.fstat(fd, done)))).size;
   }
 
   close(): Promise<void> {
@@ -204,11 +189,7 @@ export class NodeFile implements FileHandle {
     const { fd } = this;
     this.fd = -1;
     if (this.underWay > 0) await new Promise<void>((resolve) => (this.onStill = resolve));
-    await inBatchIfCrowded(
-      this.lane.thread,
-      () => this.lane.inPool(() => calls.close(fd)),
-      'close',
-      fd,
-    );
+    const alone = () => this.lane.inPool((done) => fs.close(fd, done));
+    await inBatchIfCrowded(this.lane.thread, alone, 'close', fd);
   }
 }

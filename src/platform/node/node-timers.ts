@@ -87,12 +87,29 @@ const wakefulness = new Wakefulness(
   () => activity.reads,
 );
 
+/** The callbacks that one immediate will run, while more may join them. An immediate for each would cost several times as much. */
+let gathering: (() => void)[] | undefined;
+
+function runInOrder(callbacks: readonly (() => void)[]): void {
+  // What is asked for from now on belongs to the next turn.
+  gathering = undefined;
+  let next = 0;
+  try {
+    while (next < callbacks.length) callbacks[next++]!();
+  } finally {
+    // One that throws does not take the others with it.
+    if (next < callbacks.length) setImmediate(runInOrder, callbacks.slice(next));
+  }
+}
+
 export const nodeScheduler: Scheduler = {
   endOfTurn(callback) {
-    setImmediate(callback);
+    if (gathering === undefined) setImmediate(runInOrder, (gathering = []));
+    gathering.push(callback);
   },
   yieldThen(callback) {
-    setImmediate(callback);
+    gathering = undefined;
+    setImmediate(runInOrder, [callback]);
   },
   fineMs: () => performance.now(),
   acceptStreak: () => activity.acceptStreak,

@@ -67,6 +67,24 @@ test('end-of-turn work runs once and before a later yield', async () => {
   assert.deepEqual(order, ['now', 'end', 'yield']);
 });
 
+test('what a callback leaves for the end of the turn runs after all that were asked for before', async () => {
+  const { scheduler } = platform;
+  const order: string[] = [];
+  await new Promise<void>((resolve) => {
+    scheduler.endOfTurn(() => order.push('first'));
+    scheduler.yieldThen(() => {
+      order.push('yield');
+      scheduler.endOfTurn(() => order.push('from yield'));
+    });
+    scheduler.endOfTurn(() => scheduler.endOfTurn(resolve));
+    scheduler.endOfTurn(() => {
+      order.push('last');
+      queueMicrotask(() => order.push('end of turn'));
+    });
+  });
+  assert.deepEqual(order, ['first', 'yield', 'last', 'end of turn', 'from yield']);
+});
+
 test('below is uniform for small and large n', () => {
   const counts = [0, 0, 0];
   for (let i = 0; i < 30_000; i++) {

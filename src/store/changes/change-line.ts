@@ -40,6 +40,8 @@ export interface LineHost {
 }
 
 export class ChangeLine {
+  /** The number of changes that have not ended. */
+  length = 0;
   isOverdue = false;
   private readonly host: LineHost;
   private readonly long = new Set<Change>();
@@ -56,14 +58,6 @@ export class ChangeLine {
     this.host = host;
   }
 
-  get length(): number {
-    return this.changes.length - this.head;
-  }
-
-  get isIdle(): boolean {
-    return this.changes.length === this.head;
-  }
-
   get last(): Change | undefined {
     return this.changes.at(-1);
   }
@@ -78,6 +72,7 @@ export class ChangeLine {
 
   add(change: Change): void {
     this.changes.push(change);
+    this.length++;
     if (change.onOverdue !== undefined) {
       if (this.long.size === 0) this.longSinceMs = this.host.clock.monotonicMs();
       this.long.add(change);
@@ -110,7 +105,7 @@ export class ChangeLine {
   private run(): void {
     this.isRunning = true;
     try {
-      while (!this.isIdle && this.awaited === undefined) {
+      while (this.length > 0 && this.awaited === undefined) {
         const step = this.changes[this.head]!.steps.next();
         if (step.done === true) this.shift();
         else this.waitFor(step.value);
@@ -148,6 +143,7 @@ export class ChangeLine {
 
   private shift(): Change {
     const change = this.changes[this.head++]!;
+    this.length--;
     if (this.head * 2 >= this.changes.length) {
       this.changes = this.changes.slice(this.head);
       this.head = 0;
@@ -163,7 +159,7 @@ export class ChangeLine {
   drop(error: Error): void {
     const dropped = this.changes.slice(this.head);
     this.changes = [];
-    this.head = 0;
+    this.head = this.length = 0;
     this.awaited = undefined;
     this.long.clear();
     this.isOverdue = false;

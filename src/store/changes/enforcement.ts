@@ -10,8 +10,9 @@
 import { storeSizes } from '../sizes.ts';
 import type { StoreConfig } from '../stream-store.ts';
 import { type Change, type ChangeLine, type Steps, untilDone } from './change-line.ts';
-import { hasLimits, type Limits } from './limits.ts';
+import type { Limits } from './limits.ts';
 import type { Scan } from './scan.ts';
+import type { StagedChange } from './staged-queue.ts';
 
 export interface EnforcementHost {
   readonly scan: Scan;
@@ -84,10 +85,10 @@ export class Enforcement {
   }
 
   /** Hot. A message was staged. */
-  onMessage(sequence: number, subject: string, size: number): void {
+  onMessage({ sequence, subject, size }: StagedChange): void {
     const { limits, line } = this;
-    if (this.waiting === 0 && !hasLimits(limits.config)) return;
-    if (!line.isIdle || this.isAboveLimits) {
+    if (this.waiting === 0 && !limits.areSet) return;
+    if (line.length > 0 || this.isAboveLimits) {
       limits.countAhead(subject, size, 1);
       if (this.isAboveLimits) this.limitAllBefore(sequence);
       else this.addBacklog(sequence, sequence + 1);
@@ -178,7 +179,7 @@ export class Enforcement {
     const { limits } = this;
     const before = limits.config.maxMsgsPerSubject;
     begin();
-    limits.config = config;
+    limits.follow(config);
     yield* limits.enforceStream(end);
     if (before <= 0 || config.maxMsgsPerSubject < before) yield* limits.enforceSubjects(end);
   }
@@ -235,7 +236,7 @@ export class Enforcement {
     this.isDropping = true;
     this.line.drop(error);
     this.isDropping = false;
-    this.limits.config = config;
+    this.limits.follow(config);
     this.stalledThrough = 0;
   }
 }

@@ -30,6 +30,8 @@ export function hasLimits({ maxMsgs, maxBytes, maxMsgsPerSubject, discard }: Sto
 
 export class Limits {
   config: StoreConfig;
+  /** A new message may push out others. */
+  areSet: boolean;
   private readonly stream: StagedStream;
   private readonly host: LimitsHost;
   aheadMsgs = 0;
@@ -42,6 +44,12 @@ export class Limits {
     this.config = config;
     this.stream = stream;
     this.host = host;
+    this.areSet = hasLimits(config);
+  }
+
+  follow(config: StoreConfig): void {
+    this.config = config;
+    this.areSet = hasLimits(config);
   }
 
   // ---- messages that are ahead ----
@@ -84,10 +92,9 @@ export class Limits {
     const max = this.config.maxMsgsPerSubject;
     if (max <= 0) return undefined;
     const entry = stream.entryOf(subject);
-    const ahead = this.aheadOf(subject);
     let from = this.search?.subject === subject ? this.search.from : 0;
     this.search = undefined;
-    while (stream.countOf(subject, entry) - ahead > max) {
+    for (let count = stream.countOf(subject, entry) - this.aheadOf(subject); count > max; count--) {
       const result = stream.nextOfSubject(from, end, subject, entry);
       if (result === 'none') break;
       from = stream.found.sequence;

@@ -51,7 +51,7 @@ export class Purge {
     const { set, host } = this;
     if (this.scope.keep > 0) yield* this.count();
     if (host.stream.msgs >= storeSizes.cutMsgsMin && this.matchesAll) yield* this.cutFront();
-    const { lastSequence } = host.stream.applied;
+    const { lastSequence } = host.stream.applied.counts;
     const isBySubject = this.scope.keep === 0 && set.wild && !set.all;
     const isAppliedDone = isBySubject && (yield* this.bySubject());
     yield* this.inOrder(isAppliedDone ? lastSequence + 1 : 0, set.literal);
@@ -70,7 +70,9 @@ export class Purge {
 
   private *cutFront(): Steps {
     const { set, scope, host } = this;
-    const end = set.all ? scope.end : Math.min(scope.end, host.stream.applied.lastSequence + 1);
+    const end = set.all
+      ? scope.end
+      : Math.min(scope.end, host.stream.applied.counts.lastSequence + 1);
     this.purged = yield* host.cutFront({ end, msgs: this.left, bytes: 0 });
     this.left -= this.purged;
   }

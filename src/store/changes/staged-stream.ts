@@ -5,116 +5,109 @@
  * It is made of the applied messages and the queue of staged changes. A message is _going_ if its removal is staged.
  * Every removal is staged, also one by a limit, so applying a change decides nothing.
  */
-import { Renewal } from '../../base/renewal.ts';
 import type { FilterSet } from '../filter-set.ts';
-import type { RemovalReason } from '../stream-store.ts';
-import { reasonCode, StagedQueue, stagedKinds } from './staged-queue.ts';
-import { type StagedSubject, StagedSubjects } from './staged-subjects.ts';
-import type { AppliedMessages, FoundMsg, SearchResult } from './store-backend.ts';
+import type { NewMsg, RemovalReason, StoreListener } from '../stream-store.ts';
+import { type StagedChange, StagedQueue } from './staged-queue.ts';
+import { StagedSubjects } from './staged-subjects.ts';
+import type { AppliedMessages, ChangeApplier, FoundMsg, SearchResult } from './store-backend.ts';
 
 export class StagedStream<Place = unknown> {
-  readonly queue = new StagedQueue<Place>();
+  readonly queue: StagedQueue<Place>;
   readonly applied: AppliedMessages;
   readonly found: FoundMsg;
   /** Every message through this sequence is removed or going. Removals from the front need no entry in `removing`. */
   goneThrough = 0;
+  /** The size of the staged messages and tombstones. */
+  stagedBytes = 0;
   /** The number of staged purges of everything. While there is one, the applied messages do not count. */
   private wholePurges = 0;
+  /** The other messages that are going, and some that are removed by now. */
   private removing = new Set<number>();
-  private readonly renewal = new Renewal();
-  private readonly subjects = new StagedSubjects(this.queue);
+  private readonly subjects: StagedSubjects;
+  private readonly counts: AppliedMessages['counts'];
   /** How much the queue adds to the applied counts. */
   private addedMsgs = 0;
   private addedBytes = 0;
-  private readonly enlist: () => void;
 
   constructor(applied: AppliedMessages, enlist: () => void) {
     this.applied = applied;
     this.found = applied.found;
-    this.enlist = enlist;
+    this.counts = applied.counts;
+    this.queue = new StagedQueue(enlist);
+    this.subjects = new StagedSubjects(this.queue);
   }
 
   get msgs(): number {
-    return this.applied.msgs + this.addedMsgs;
+    return this.counts.msgs + this.addedMsgs;
   }
 
   get bytes(): number {
-    return this.applied.bytes + this.addedBytes;
+    return this.counts.bytes + this.addedBytes;
   }
 
   // ---- staging ----
 
-  /** Returns the slot, in which the store notes the rest. `isApart` as in NewMsg. */
-  pushMessage(
-    sequence: number,
-    subject: string,
-    size: number,
-    place: Place | undefined,
-    isApart: boolean,
-  ): number {
-    const { queue } = this;
-    const { together } = queue;
-    const slot = queue.push(stagedKinds.message, sequence, place);
-    if (isApart) queue.together = together;
-    queue.sizes[slot] = size;
-    queue.subjects[slot] = subject;
+  /** `size` is what the message counts for limits. The store adds the place of its record to the result. */
+  pushMessage(msg: NewMsg, sequence: number, size: number): StagedChange<Place> {
+    const change = this.queue.push('message', sequence, msg.apart);
+    change.subject = msg.subject;
+    change.size = size;
+    change.timeHi = msg.timeHi;
+    change.timeLo = msg.timeLo;
+    change.expiresSeconds = msg.expiresSeconds;
+    change.scheduleHi = msg.scheduleHi;
+    change.scheduleLo = msg.scheduleLo;
     this.addedMsgs++;
     this.addedBytes += size;
-    this.enlist();
-    return slot;
+    this.stagedBytes += size;
+    return change;
   }
 
-  pushSkip(through: number, timeHi: number, timeLo: number, place: Place | undefined): void {
-    const slot = this.queue.push(stagedKinds.skip, through, place);
-    this.queue.his[slot] = timeHi;
-    this.queue.los[slot] = timeLo;
-    this.enlist();
+  pushSkip(through: number, timeHi: number, timeLo: number): StagedChange<Place> {
+    const change = this.queue.push('skip', through);
+    change.timeHi = timeHi;
+    change.timeLo = timeLo;
+    return change;
   }
 
-  /** `place` is where the tombstone of the removal is written. */
-  pushRemoval(msg: FoundMsg, reason: RemovalReason, flags: number, place: Place | undefined): void {
-    const { queue } = this;
-    const { together } = queue;
-    const slot = queue.push(stagedKinds.remove, msg.sequence, place);
+  pushRemoval({ sequence, subject, size }: FoundMsg, reason: RemovalReason): StagedChange<Place> {
     // A batch ends only before a message, so what a limit removes stays with the message that caused it.
-    if (reason === 'limit' && place === undefined) queue.together = together;
-    queue.sizes[slot] = msg.size;
-    queue.subjects[slot] = msg.subject;
-    queue.reasons[slot] = reasonCode(reason);
-    queue.flags[slot] = flags;
+    const change = this.queue.push('remove', sequence, reason === 'limit');
+    change.subject = subject;
+    change.size = size;
+    change.reason = reason;
+    change.leavesMarker = change.erases = false;
     this.addedMsgs--;
-    this.addedBytes -= msg.size;
-    if (msg.sequence === this.goneThrough + 1) this.goneThrough++;
-    else this.removing.add(msg.sequence);
-    this.enlist();
+    this.addedBytes -= size;
+    if (sequence === this.goneThrough + 1) this.goneThrough++;
+    else this.removing.add(sequence);
+    return change;
   }
 
   /** Runs something in its place among the changes, and resolves then. Rejects if the commit fails. */
   act(run?: () => void): Promise<void> {
     return new Promise((resolve, fail) => {
-      const slot = this.queue.push(stagedKinds.action, 0, undefined);
       const done = (): void => {
         run?.();
         resolve();
       };
-      this.queue.actions[slot] = { run: done, fail };
-      this.enlist();
+      this.queue.push('action', 0).action = { run: done, fail };
     });
   }
 
   /** All messages go, the last of which is `through`. `run` removes the applied ones. Resolves with their number. */
   async purgeAll(through: number, run: () => void): Promise<number> {
-    const { applied } = this;
+    const { counts } = this;
     this.goneThrough = through;
     this.wholePurges++;
     this.subjects.clear();
-    this.addedMsgs = -applied.msgs;
-    this.addedBytes = -applied.bytes;
+    this.addedMsgs = -counts.msgs;
+    this.addedBytes = -counts.bytes;
     let purged = 0;
     await this.act(() => {
-      purged = applied.msgs;
+      purged = counts.msgs;
       this.addedMsgs += purged;
-      this.addedBytes += applied.bytes;
+      this.addedBytes += counts.bytes;
       this.wholePurges--;
       run();
     });
@@ -138,30 +131,46 @@ export class StagedStream<Place = unknown> {
 
   // ---- the end of staging ----
 
-  /** Hot. The first change of the queue, in slot `at`, is about to be applied. */
-  onLeaving(at: number): void {
+  /** Hot. Applies the changes of the batch that was committed, in their order. */
+  applyCollected(applier: ChangeApplier<Place>, owner: { readonly listener: StoreListener }): void {
     const { queue } = this;
-    const kind = queue.kinds[at];
-    if (kind !== stagedKinds.message && kind !== stagedKinds.remove) return;
-    const added = kind === stagedKinds.message ? 1 : -1;
-    this.addedMsgs -= added;
-    this.addedBytes -= added * queue.sizes[at]!;
-    this.subjects.onLeaving(added);
-    if (added > 0 || this.removing.size === 0) return;
-    this.removing.delete(queue.sequences[at]!);
-    if (this.renewal.isDue(this.removing.size)) this.removing = new Set(this.removing);
+    owner.listener.onApplying?.(true);
+    for (const end = queue.collected; queue.head < end; queue.shift()) {
+      const change = queue.slots[queue.head & queue.mask]!;
+      if (change.ofSubject !== undefined) this.subjects.onLeaving(change, change.ofSubject);
+      this.stagedBytes -= change.kind === 'message' ? change.size : change.recordBytes;
+      if (change.kind === 'message') {
+        this.addedMsgs--;
+        this.addedBytes -= change.size;
+        applier.applyMessage(change);
+      } else if (change.kind === 'remove') {
+        this.addedMsgs++;
+        this.addedBytes += change.size;
+        applier.applyRemoval(change);
+      } else if (change.kind === 'skip') applier.applySkip(change);
+      else {
+        owner.listener.onApplying?.(false);
+        change.action?.run();
+        owner.listener.onApplying?.(true);
+      }
+    }
+    owner.listener.onApplying?.(false);
+    if (this.removing.size <= 2 * queue.length) return;
+    this.removing = new Set();
+    for (let number = queue.head; number < queue.tail; number++) {
+      const { kind, sequence } = queue.slots[number & queue.mask]!;
+      if (kind === 'remove' && sequence > this.goneThrough) this.removing.add(sequence);
+    }
   }
 
   /** Nothing that is staged will be applied. */
   drop(error: Error): void {
-    const failing = this.queue.actions.filter((action) => action !== undefined);
+    const failing = this.queue.upTo(this.queue.tail).flatMap(({ action }) => action ?? []);
     this.queue.clear();
     this.subjects.clear();
     this.removing.clear();
     this.goneThrough = 0;
-    this.wholePurges = 0;
-    this.addedMsgs = 0;
-    this.addedBytes = 0;
+    this.wholePurges = this.addedMsgs = this.addedBytes = this.stagedBytes = 0;
     for (const action of failing) action.fail(error);
   }
 
@@ -174,7 +183,9 @@ export class StagedStream<Place = unknown> {
   has(sequence: number): boolean {
     if (this.isGoing(sequence)) return false;
     const { applied, queue } = this;
-    return sequence <= applied.lastSequence ? applied.has(sequence) : queue.slotOf(sequence) >= 0;
+    return sequence <= this.counts.lastSequence
+      ? applied.has(sequence)
+      : queue.messageOf(sequence) !== undefined;
   }
 
   /** The subject's entry in the index of the applied messages; -1 if none of them counts. */
@@ -191,17 +202,17 @@ export class StagedStream<Place = unknown> {
   next(from: number, end: number, set: FilterSet): SearchResult {
     const { applied, found, queue } = this;
     let at = Math.max(from, this.goneThrough + 1);
-    for (; at < end && at <= applied.lastSequence; at = found.sequence + 1) {
+    for (; at < end && at <= this.counts.lastSequence; at = found.sequence + 1) {
       const result = applied.next(at, set);
       if (result === 'none') break;
       if (found.sequence >= end) return 'none';
       if (result === 'cold' || !this.isGoing(found.sequence)) return result;
     }
     for (let number = queue.numberFrom(at); number < queue.tail; number++) {
-      const slot = number & queue.mask;
-      if (queue.kinds[slot] !== stagedKinds.message) continue;
-      if (queue.sequences[slot]! >= end) break;
-      if (this.isMatch(slot, set)) return this.findStaged(slot);
+      const change = queue.at(number);
+      if (change.kind !== 'message') continue;
+      if (change.sequence >= end) break;
+      if (this.isMatch(change, set)) return this.findStaged(change);
     }
     return 'none';
   }
@@ -216,50 +227,45 @@ export class StagedStream<Place = unknown> {
     const { applied, found } = this;
     const staged = this.subjects.of(subject);
     let at = Math.max(from, this.goneThrough + 1, staged?.floor ?? 0);
-    for (; entry >= 0 && at < end && at <= applied.lastSequence; at = found.sequence + 1) {
+    for (; entry >= 0 && at < end && at <= this.counts.lastSequence; at = found.sequence + 1) {
       const result = applied.nextOfSubject(at, subject, entry);
       if (result === 'none') break;
       if (staged !== undefined) staged.floor = found.sequence;
       if (found.sequence >= end) return 'none';
       if (result === 'cold' || !this.isGoing(found.sequence)) return result;
     }
-    return staged === undefined ? 'none' : this.firstStaged(staged, end);
-  }
-
-  private firstStaged(staged: StagedSubject, end: number): SearchResult {
-    const { queue } = this;
-    for (; staged.start < staged.numbers.length; staged.dropFirst()) {
-      const slot = staged.numbers[staged.start]! & queue.mask;
-      const sequence = queue.sequences[slot]!;
-      if (sequence >= end) break;
-      staged.floor = sequence;
-      if (!this.isGoing(sequence)) return this.findStaged(slot);
+    while (staged !== undefined && staged.first <= staged.last) {
+      const change = this.queue.at(staged.first);
+      if (change.sequence >= end) break;
+      staged.floor = change.sequence;
+      if (!this.isGoing(change.sequence)) return this.findStaged(change);
+      staged.first = change.later;
     }
     return 'none';
   }
 
-  /** Sets `found` to the message in a slot of the queue. */
-  findStaged(slot: number): 'ok' {
-    const { sequences, subjects, sizes, his, los } = this.queue;
-    return this.found.set(sequences[slot]!, subjects[slot]!, sizes[slot]!, his[slot]!, los[slot]!);
+  private findStaged({ sequence, subject, size, timeHi, timeLo }: StagedChange): 'ok' {
+    return this.found.set(sequence, subject, size, timeHi, timeLo);
   }
 
-  private isMatch(slot: number, set: FilterSet): boolean {
-    const { sequences, subjects } = this.queue;
-    return !this.isGoing(sequences[slot]!) && set.matchesText(subjects[slot]!);
+  private isMatch({ kind, sequence, subject }: StagedChange, set: FilterSet): boolean {
+    return kind === 'message' && !this.isGoing(sequence) && set.matchesText(subject);
   }
 
   /** The sequence of a subject's last message; 0 if it has none; undefined if that needs the disk. */
   lastOfSubject(subject: string): number | undefined {
-    const { applied, queue } = this;
+    const { applied } = this;
     const staged = this.subjects.of(subject);
-    for (; staged !== undefined && staged.numbers.length > staged.start; staged.numbers.pop()) {
-      const sequence = queue.sequences[staged.numbers.at(-1)! & queue.mask]!;
-      if (!this.isGoing(sequence)) return sequence;
+    while (staged !== undefined && staged.first <= staged.last) {
+      const change = this.queue.at(staged.last);
+      if (!this.isGoing(change.sequence)) return change.sequence;
+      staged.last = change.earlier;
     }
     const entry = this.entryOf(subject);
-    if (entry < 0 || this.countOf(subject, entry) === 0) return 0;
-    let last = applied.lastOfSubject(applied.lastSequence, subject, entry);
+    if (entry < 0) return 0;
+    const { total, lastSequence } = applied.index.read(entry);
+    if (total + (staged?.added ?? 0) === 0) return 0;
+    let last = lastSequence || applied.lastOfSubject(this.counts.lastSequence, subject, entry);
     while (last !== undefined && last > 0 && this.isGoing(last)) {
       last = last <= this.goneThrough ? 0 : applied.lastOfSubject(last - 1, subject, entry);
     }
@@ -270,9 +276,7 @@ export class StagedStream<Place = unknown> {
   lastMatch(set: FilterSet): number | undefined {
     const { queue } = this;
     for (let number = queue.tail - 1; number >= queue.head; number--) {
-      const slot = number & queue.mask;
-      const isMessage = queue.kinds[slot] === stagedKinds.message;
-      if (isMessage && this.isMatch(slot, set)) return queue.sequences[slot]!;
+      if (this.isMatch(queue.at(number), set)) return queue.at(number).sequence;
     }
     if (this.wholePurges > 0) return 0;
     const last = this.applied.lastMatch(set);

@@ -3,38 +3,29 @@
  * per subject pays nothing. Budget: one small object for each subject in a batch.
  */
 import { Renewal } from '../../base/renewal.ts';
-import { type StagedQueue, stagedKinds } from './staged-queue.ts';
+import type { StagedChange, StagedQueue } from './staged-queue.ts';
 
-export class StagedSubject {
-  readonly subject: string;
+export interface StagedSubject {
   /** Staged messages less staged removals. */
-  added = 0;
+  added: number;
   /** The number of its changes that are in the queue. */
-  changes = 0;
-  /** The queue numbers of its messages, from index `start` on. Some may be applied by now, or about to be removed. */
-  numbers: number[] = [];
-  start = 0;
+  changes: number;
+  /**
+   * The queue numbers at the ends of the list of its messages, which are linked by `earlier` and `later`. The list is empty if
+   * `first` is above `last`. A search takes messages off the ends whose removal is staged.
+   */
+  first: number;
+  last: number;
   /** All its messages below this sequence are removed or about to be. */
-  floor = 0;
-
-  constructor(subject: string) {
-    this.subject = subject;
-  }
-
-  /** Forgets the message at `start`. */
-  dropFirst(): void {
-    if (++this.start < 64 || this.start * 2 < this.numbers.length) return;
-    this.numbers = this.numbers.slice(this.start);
-    this.start = 0;
-  }
+  floor: number;
 }
+
+const never = Number.POSITIVE_INFINITY;
 
 export class StagedSubjects {
   private readonly queue: StagedQueue;
   private bySubject = new Map<string, StagedSubject>();
   private readonly renewal = new Renewal();
-  /** The subject that was used last. A removal by a limit follows the message of the same subject. */
-  private recent: StagedSubject | undefined = undefined;
   /** The changes with numbers from `from` on and below `to` are indexed. */
   private from = 0;
   private to = 0;
@@ -45,56 +36,45 @@ export class StagedSubjects {
 
   /** Undefined: nothing is staged for it. */
   of(subject: string): StagedSubject | undefined {
-    if (this.to < this.queue.tail) this.catchUp();
-    return this.find(subject);
+    const { head, tail } = this.queue;
+    for (this.to = Math.max(this.to, head); this.to < tail; this.to++) this.add(this.to);
+    return this.bySubject.get(subject);
   }
 
-  private find(subject: string): StagedSubject | undefined {
-    if (this.recent?.subject !== subject) this.recent = this.bySubject.get(subject);
-    return this.recent;
-  }
-
-  private catchUp(): void {
-    const { queue } = this;
-    if (this.to <= queue.head) {
-      this.from = queue.head;
-      this.to = queue.head;
+  private add(number: number): void {
+    const { slots, mask } = this.queue;
+    const change = slots[number & mask]!;
+    if (change.kind !== 'message' && change.kind !== 'remove') return;
+    let one = this.bySubject.get(change.subject);
+    if (one === undefined) {
+      one = { added: 0, changes: 0, first: never, last: -1, floor: 0 };
+      this.bySubject.set(change.subject, one);
     }
-    for (; this.to < queue.tail; this.to++) {
-      const at = this.to & queue.mask;
-      const kind = queue.kinds[at];
-      if (kind !== stagedKinds.message && kind !== stagedKinds.remove) continue;
-      const one = this.find(queue.subjects[at]!) ?? this.add(queue.subjects[at]!);
-      one.changes++;
-      one.added += kind === stagedKinds.message ? 1 : -1;
-      if (kind === stagedKinds.message) one.numbers.push(this.to);
-    }
+    change.ofSubject = one;
+    one.changes++;
+    one.added += change.kind === 'message' ? 1 : -1;
+    if (change.kind !== 'message') return;
+    change.earlier = one.last;
+    change.later = never;
+    if (one.first > one.last) one.first = number;
+    else slots[one.last & mask]!.later = number;
+    one.last = number;
   }
 
-  private add(subject: string): StagedSubject {
-    this.recent = new StagedSubject(subject);
-    this.bySubject.set(subject, this.recent);
-    return this.recent;
-  }
-
-  /** The first change of the queue, a message (`added` is 1) or a removal (-1), is about to be applied. */
-  onLeaving(added: number): void {
-    const { head, mask, subjects } = this.queue;
-    if (head >= this.to || head < this.from) return;
-    const one = this.find(subjects[head & mask]!)!;
-    one.added -= added;
-    if (one.numbers[one.start] === head) one.dropFirst();
+  /** The first change of the queue, which is indexed, is about to be applied. */
+  onLeaving(change: StagedChange, one: StagedSubject): void {
+    const { head } = this.queue;
+    if (head < this.from) return;
+    one.added -= change.kind === 'message' ? 1 : -1;
+    if (one.first === head) one.first = change.later;
     if (--one.changes > 0) return;
-    this.bySubject.delete(one.subject);
+    this.bySubject.delete(change.subject);
     if (this.renewal.isDue(this.bySubject.size)) this.bySubject = new Map(this.bySubject);
-    this.recent = undefined;
   }
 
   /** Forgets all changes that are staged so far. */
   clear(): void {
     this.bySubject.clear();
-    this.recent = undefined;
-    this.from = this.queue.tail;
-    this.to = this.queue.tail;
+    this.from = this.to = this.queue.tail;
   }
 }

@@ -6,6 +6,7 @@ import type { SubjectIndex } from '../format/subject-index.ts';
 import type { RemovalReason } from '../stream-store.ts';
 import type { Steps } from './change-line.ts';
 import type { Scan } from './scan.ts';
+import type { StagedChange } from './staged-queue.ts';
 
 /** The result of the last search. After `cold`, only `sequence` is set, and says where the search continues. */
 export class FoundMsg {
@@ -32,9 +33,7 @@ export type SearchResult = 'ok' | 'none' | 'cold';
 /** The messages that are applied. Searches set `found`. */
 export interface AppliedMessages {
   readonly index: SubjectIndex;
-  readonly msgs: number;
-  readonly bytes: number;
-  readonly lastSequence: number;
+  readonly counts: Readonly<Record<'msgs' | 'bytes' | 'lastSequence', number>>;
   readonly found: FoundMsg;
   has(sequence: number): boolean;
   /** The first message from a sequence on that matches. */
@@ -55,6 +54,13 @@ export interface AppliedMessages {
   load(): Promise<void>;
 }
 
+/** How a store applies committed changes. It decides nothing, and never needs the disk. */
+export interface ChangeApplier<Place> {
+  applyMessage(change: StagedChange<Place>): void;
+  applySkip(change: StagedChange<Place>): void;
+  applyRemoval(change: StagedChange<Place>): void;
+}
+
 /** The oldest messages below `end` have to go, until at least so many messages and so many bytes are removed. */
 export interface FrontGoal {
   readonly end: number;
@@ -66,6 +72,7 @@ export interface FrontGoal {
 export interface Removals {
   /** Removes a message that a search has found. This never needs the disk. */
   removeFound(found: FoundMsg, reason: RemovalReason): void;
+  /** `none`: there is no such message. */
   remove(sequence: number, reason: RemovalReason, erase: boolean): SearchResult;
   /** Stages the removal of all messages as one change, and resolves with their number. Undefined: it takes a search. */
   removeAll(): Promise<number> | undefined;

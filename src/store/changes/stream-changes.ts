@@ -22,7 +22,6 @@ import { hasLimits, Limits } from './limits.ts';
 import { OwedPurges } from './owed-purges.ts';
 import { Purge, type PurgeHost, type PurgeScope } from './purge.ts';
 import { scanOf } from './scan.ts';
-import { reasonOf, stagedKinds } from './staged-queue.ts';
 import type { StagedStream } from './staged-stream.ts';
 import type { FrontGoal, Removals } from './store-backend.ts';
 
@@ -68,11 +67,12 @@ export class StreamChanges {
   config: StoreConfig;
   /** As in StreamStore. */
   unconfirmedFrom = never;
+  /** A store tells it of each message that it has staged. */
+  readonly enforcement: Enforcement;
   private readonly parts: ChangesParts;
   private readonly stream: StagedStream;
   private readonly line: ChangeLine;
   private readonly limits: Limits;
-  private readonly enforcement: Enforcement;
   private readonly purgeHost: PurgeHost;
   /** The deletes in the line, and whether each erases. */
   private readonly deletes = new Map<number, boolean>();
@@ -181,11 +181,6 @@ export class StreamChanges {
 
   // ---- limits ----
 
-  /** Hot. A message was staged. */
-  onMessage(sequence: number, subject: string, size: number): void {
-    this.enforcement.onMessage(sequence, subject, size);
-  }
-
   /** As `Enforcement.updateConfig`. */
   updateConfig(config: StoreConfig, stage: () => Promise<void>): Promise<void> {
     this.config = config;
@@ -198,9 +193,9 @@ export class StreamChanges {
     if (config.discard !== 'new') return undefined;
     const refusal = limits.refusal(config, subject, size, isRollup);
     if (refusal !== 'cold') return refusal;
-    if (line.isIdle) line.add({ steps: this.findOldest(subject), onFailed: ignore });
+    if (line.length === 0) line.add({ steps: this.findOldest(subject), onFailed: ignore });
     // If the line is busy, the caller asks again when the store has settled.
-    return line.isIdle ? this.refusal(subject, size, isRollup) : 'maxBytes';
+    return line.length === 0 ? this.refusal(subject, size, isRollup) : 'maxBytes';
   }
 
   private *findOldest(subject: string): Steps {
@@ -221,9 +216,11 @@ export class StreamChanges {
   /** Hot. As `StreamStore.stageRemove`. */
   remove(sequence: number, reason: RemovalReason, erase: boolean): boolean {
     const { stream, line, parts } = this;
-    if (!stream.has(sequence) || this.deletes.has(sequence)) return false;
-    const result = line.isIdle ? parts.removals.remove(sequence, reason, erase) : 'cold';
-    if (result !== 'cold') return result === 'ok';
+    if (stream.isGoing(sequence) || this.deletes.has(sequence)) return false;
+    if (line.length === 0) {
+      const result = parts.removals.remove(sequence, reason, erase);
+      if (result !== 'cold') return result === 'ok';
+    } else if (!stream.has(sequence)) return false;
     this.deletes.set(sequence, erase);
     line.add({
       steps: this.removeLater(sequence, reason, erase),
@@ -320,11 +317,11 @@ export class StreamChanges {
   rollUp(subject: string): Promise<unknown> {
     const through = this.parts.tailSequence();
     const scope = { filter: subject, through, end: through, keep: 0 };
-    if (!this.line.isIdle) return this.purgeSome(scope, { cause: through });
+    if (this.line.length > 0) return this.purgeSome(scope, { cause: through });
     this.addPurge(scope, { cause: through }, ignore, (error) => {
       for (const reject of this.waiters) reject(error);
     });
-    return this.line.isIdle ? this.committed() : this.settled();
+    return this.line.length === 0 ? this.committed() : this.settled();
   }
 
   // ---- expectations ----
@@ -336,7 +333,7 @@ export class StreamChanges {
     const last = isSubject
       ? stream.lastOfSubject(filter)
       : stream.lastMatch(parts.filterSets.ofOne(filter));
-    if (last === undefined || last === 0 || this.line.isIdle) return last;
+    if (last === undefined || last === 0 || this.line.length === 0) return last;
     if (this.enforcement.mayRemove(last) || this.deletes.has(last)) return undefined;
     for (const purge of this.purges) {
       const mayMatch = !isSubject || purge.set.matchesText(filter);
@@ -357,7 +354,7 @@ export class StreamChanges {
 
   /** Resolves when all changes so far are committed. Rejects if a commit, a delete or a rollup among them fails. */
   settled(): Promise<void> {
-    if (this.line.isIdle)
+    if (this.line.length === 0)
       return this.stream.queue.length > 0 ? this.committed() : Promise.resolve();
     return new Promise((resolve, reject) => {
       this.waiters.add(reject);
@@ -387,7 +384,7 @@ export class StreamChanges {
     this.nextBatch = undefined;
     this.collectedHeldFrom = this.enforcement.firstWaiting + this.enforcement.excused;
     // `unfinished` describes the end of the queue, so the batch has to take all of it.
-    if (this.hasWaited || !line.isIdle) stream.queue.together = stream.queue.tail;
+    if (this.hasWaited || line.length > 0) stream.queue.together = stream.queue.tail;
     if (this.added.length + this.collectedAdded.length > 0) {
       this.collectedAdded = this.added.filter((purge) => this.purges.has(purge));
       this.added = [];
@@ -435,16 +432,11 @@ export class StreamChanges {
   /** A commit has failed, or the store is removed. `config` is the one that is applied. */
   drop(error: Error, config: StoreConfig): void {
     const { stream, parts } = this;
-    const { queue } = stream;
-    for (let number = queue.head; number < queue.tail; number++) {
-      const at = number & queue.mask;
-      if (queue.kinds[at] !== stagedKinds.remove) continue;
-      const reason = reasonOf(queue.reasons[at]!);
-      parts.removals.onNotRemoved(queue.sequences[at]!, reason);
-    }
+    for (const { kind, sequence, reason } of stream.queue.upTo(stream.queue.tail))
+      if (kind === 'remove') parts.removals.onNotRemoved(sequence, reason);
     stream.drop(error);
     this.enforcement.drop(error, config, this.hasWaited || this.collectedHasWaited);
-    this.owed.onDropped(stream.applied.lastSequence);
+    this.owed.onDropped(stream.applied.counts.lastSequence);
     // Their acknowledgements may have failed too, so the owner has to decide again.
     this.stalledAcks.clear();
     parts.onInterrupted?.();

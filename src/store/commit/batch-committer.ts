@@ -63,9 +63,12 @@ const promptBytesMax = 128 << 10;
 const muchBytes = 16 << 10;
 const muchParticipants = 8;
 
-const isMuch = (participants: readonly CommitParticipant[]): boolean =>
-  participants.length > muchParticipants ||
-  participants.reduce((sum, { waitingBytes = 0 }) => sum + waitingBytes, 0) >= muchBytes;
+function isMuch(participants: ReadonlySet<CommitParticipant>): boolean {
+  if (participants.size > muchParticipants) return true;
+  let bytes = 0;
+  for (const { waitingBytes = 0 } of participants) bytes += waitingBytes;
+  return bytes >= muchBytes;
+}
 
 export interface BatchCommitterParts {
   readonly mode: 'always' | 'interval';
@@ -107,8 +110,7 @@ export class BatchCommitter implements Committer, CheckpointHost {
   private readonly checkpoints: Checkpoints;
   private readonly wipes: Chore;
   private readonly onJournalRemoved: () => Promise<void>;
-  private enlisted: CommitParticipant[] = [];
-  private readonly enlistedSet = new Set<CommitParticipant>();
+  private readonly enlisted = new Set<CommitParticipant>();
   private readonly enlistedLater = new Set<CommitParticipant>();
   private readonly retirements = new Retirements();
   private readonly directories: NewDirectories;
@@ -128,7 +130,7 @@ export class BatchCommitter implements Committer, CheckpointHost {
     this.files = new FileTable(parts.access);
     this.directories = new NewDirectories(parts.access, parts.afterCrash);
     this.disk = wholeDisk(parts.access.disk, parts.access.directory, this.files);
-    this.flusher = new Flusher(this.files, parts.timers, parts.logger, () =>
+    this.flusher = new Flusher(this.files, this.access, parts.timers, parts.logger, () =>
       this.journal.giveBack(),
     );
     this.access.entriesOf = (path) => this.journal.entriesOf(path, this.applied);
@@ -147,7 +149,10 @@ export class BatchCommitter implements Committer, CheckpointHost {
       journal: this.journal,
       large: this.large,
       logger: parts.logger,
-      onWritten: () => this.onWritten(),
+      onWritten: () => {
+        this.flusher.soon();
+        this.checkpoints.soon();
+      },
     });
     this.checkpoints = new Checkpoints({
       host: this,
@@ -164,17 +169,11 @@ export class BatchCommitter implements Committer, CheckpointHost {
     if (parts.isResumed) this.wipeSoon();
   }
 
-  private onWritten(): void {
-    this.flusher.soon();
-    this.checkpoints.soon();
-  }
-
   // ---- what participants call ----
 
   enlist(participant: CommitParticipant): void {
-    if (this.enlistedSet.has(participant)) return;
-    this.enlistedSet.add(participant);
-    this.enlisted.push(participant);
+    if (this.enlisted.has(participant)) return;
+    this.enlisted.add(participant);
     this.schedule();
   }
 
@@ -267,7 +266,7 @@ export class BatchCommitter implements Committer, CheckpointHost {
   }
 
   get pendingBytes(): number {
-    return this.batchBytes + this.files.unwrittenBytes();
+    return this.batchBytes + this.access.unwrittenBytes;
   }
 
   get refusal(): Error | undefined {
@@ -302,12 +301,11 @@ export class BatchCommitter implements Committer, CheckpointHost {
     invariant(!this.underWay, 'only one batch is under way at a time');
     // A participant may leave something for the next batch while it is collected, and enlist again.
     this.underWay = true;
-    const participants = this.enlisted;
+    const participants = [...this.enlisted];
     const waiters = this.waiters;
-    this.enlisted = [];
     this.waiters = [];
-    this.enlistedSet.clear();
-    const batch = new GatheredBatch((path) => this.files.of(path));
+    this.enlisted.clear();
+    const batch = new GatheredBatch(this.files);
     const retires = this.retirements.collect(batch, (file) => this.isSettled(file));
     const base = this.addOwn(batch);
     for (const participant of participants) participant.collect(batch);
@@ -318,7 +316,7 @@ export class BatchCommitter implements Committer, CheckpointHost {
     if ((nothing && !retires) || (!mayWait && this.commitNow(batch, base))) {
       for (const participant of participants) participant.onCommitted();
       this.underWay = false;
-      this.scheduleNext();
+      if (this.isWanted) this.schedule();
       for (const participant of participants) participant.announce?.();
       for (const waiter of waiters) waiter.resolve();
       return;
@@ -397,21 +395,17 @@ export class BatchCommitter implements Committer, CheckpointHost {
     this.underWay = false;
     this.batchBytes = 0;
     if (isMuch(this.enlisted)) this.form();
-    else this.scheduleNext();
-  }
-
-  private scheduleNext(): void {
-    if (this.isWanted) this.schedule();
+    else if (this.isWanted) this.schedule();
   }
 
   private get isWanted(): boolean {
-    return this.enlisted.length + this.waiters.length > 0 || this.retirements.isAsked;
+    return this.enlisted.size + this.waiters.length > 0 || this.retirements.isAsked;
   }
 
   // ---- for checkpoints ----
 
   get applied(): number {
-    return this.writer.applied;
+    return this.access.applied;
   }
 
   get mustGoOn(): boolean {

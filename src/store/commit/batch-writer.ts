@@ -10,6 +10,7 @@ import type { FileAccess } from './file-access.ts';
 import type { FileTable } from './file-table.ts';
 import type { Durable, Journal } from './journal.ts';
 import { entryKinds, type JournalEntry } from './journal-format.ts';
+import type { JournaledFile } from './journaled-file.ts';
 import type { LargeAppends } from './large-appends.ts';
 import { endOf } from './replay.ts';
 
@@ -36,10 +37,6 @@ export class BatchWriter {
     parts.access.applied = parts.journal.sequence - 1;
   }
 
-  get applied(): number {
-    return this.parts.access.applied;
-  }
-
   get error(): string | undefined {
     return this.cause && `the journal cannot be written: ${fileErrorText(this.cause)}`;
   }
@@ -63,46 +60,53 @@ export class BatchWriter {
 
   /** Batches below `base` are void with it. Rejects when it did not happen, and will not. */
   async write(batch: GatheredBatch, base: number): Promise<void> {
-    const { large } = this.parts;
+    const { large, journal } = this.parts;
     let rest = batch;
     try {
       if (large.concerns(batch)) rest = await large.place(batch);
-      await this.append(rest, base);
+      await journal.append(rest.entries, base, this.durabilityOf(rest.entries, base));
     } catch (error) {
-      large.failed();
+      this.onFailed(error as NodeJS.ErrnoException);
       throw error;
     }
+    this.cause = undefined;
     this.layOver(rest, rest !== batch);
   }
 
-  private layOver(batch: GatheredBatch, placed = false): void {
-    const { journal, large } = this.parts;
-    invariant(
-      journal.sequence - 1 > this.applied,
-      'readers see a batch only after the journal has it',
-    );
-    this.parts.access.applied = journal.sequence - 1;
-    large.committed(this.applied);
-    if (this.addToFiles(batch) || placed) this.noteWrites();
+  private onFailed(cause: NodeJS.ErrnoException): void {
+    const isKnown = this.cause !== undefined && this.cause.code === cause.code;
+    this.cause = cause;
+    // Each try may name another segment.
+    if (!isKnown) this.parts.logger.error(`JetStream store: ${this.error}`);
+    this.parts.large.failed();
+  }
+
+  private layOver({ entries, files }: GatheredBatch, isPlaced = false): void {
+    const { access, journal, large } = this.parts;
+    const sequence = journal.sequence - 1;
+    invariant(sequence > access.applied, 'readers see a batch only after the journal has it');
+    access.applied = sequence;
+    large.committed(sequence);
+    let hasWrites = isPlaced;
+    for (let i = 0; i < entries.length; i++) {
+      const file = files[i];
+      if (file === undefined) continue;
+      this.addToFile(file, entries[i]!);
+      hasWrites = true;
+    }
+    if (hasWrites) this.noteWrites();
+  }
+
+  private addToFile(file: JournaledFile, { kind, position, bytes }: JournalEntry): void {
+    if (kind === entryKinds.replace) file.addReplace(bytes);
+    else if (kind === entryKinds.extent) file.cut(position);
+    else file.addWrite(position, bytes);
+    this.parts.files.touch(file);
   }
 
   private noteWrites(): void {
-    this.lastWrites = this.applied;
+    this.lastWrites = this.parts.access.applied;
     this.parts.onWritten();
-  }
-
-  private async append({ entries }: GatheredBatch, base: number): Promise<void> {
-    try {
-      await this.parts.journal.append(entries, base, this.durabilityOf(entries, base));
-      this.cause = undefined;
-    } catch (error) {
-      const cause = error as NodeJS.ErrnoException;
-      const isKnown = this.cause !== undefined && this.cause.code === cause.code;
-      this.cause = cause;
-      // Each try may name another segment.
-      if (!isKnown) this.parts.logger.error(`JetStream store: ${this.error}`);
-      throw error;
-    }
   }
 
   /** Who replaces or removes files next relies on the journal not to do anything of before again. */
@@ -115,29 +119,12 @@ export class BatchWriter {
     return base > journal.base ? 'group' : 'nothing';
   }
 
-  /** False: it has nothing for files. */
-  private addToFiles(batch: GatheredBatch): boolean {
-    let has = false;
-    batch.entries.forEach(({ kind, position, bytes }, i) => {
-      const file = batch.files[i];
-      if (file === undefined) return;
-      if (kind === entryKinds.replace) file.addReplace(bytes);
-      else if (kind === entryKinds.extent) file.cut(position);
-      else file.addWrite(position, bytes);
-      this.parts.files.touch(file);
-      has = true;
-    });
-    return has;
-  }
-
   /** What files had no room for, of batches that an earlier server wrote: as if these had ended just now. */
   addRefused(refused: ReadonlyMap<string, readonly JournalEntry[]>): void {
     for (const [path, entries] of refused) {
       const file = this.parts.files.of(path);
-      for (const { kind, position, bytes } of entries) {
-        if (kind === entryKinds.replace) file.addReplace(bytes);
-        else if (kind === entryKinds.write) file.addWrite(position, bytes);
-      }
+      for (const entry of entries)
+        if (entry.kind !== entryKinds.extent) this.addToFile(file, entry);
       const end = endOf(entries);
       if (end !== undefined) file.cut(end);
       this.parts.files.touch(file);

@@ -146,7 +146,6 @@ export class Checkpoints {
     );
     const failed =
       (await syncFiles(access, batch, this.closed ? closingSyncs : 1, this.pace)) ?? (await grown);
-    files.forgetWritten();
     if (failed !== undefined) {
       this.failed(failed, batch);
       return;

@@ -1,5 +1,6 @@
 import type { CommitBatch, CommitFile } from '../committer.ts';
-import { entryBytes, entryKinds, type JournalEntry, noBytes } from './journal-format.ts';
+import type { FileTable } from './file-table.ts';
+import { entryHeadBytes, entryKinds, type JournalEntry, noBytes } from './journal-format.ts';
 import type { JournaledFile } from './journaled-file.ts';
 
 /** What a batch gathers: the entries of the journal, and the files that they are about. */
@@ -7,11 +8,12 @@ export class GatheredBatch implements CommitBatch {
   readonly entries: JournalEntry[] = [];
   /** Beside each entry; undefined for notes and the like. */
   readonly files: (JournaledFile | undefined)[] = [];
+  /** About the length of the entries. */
   bytes = 0;
-  private readonly fileOf: (path: string) => JournaledFile;
+  private readonly table: Pick<FileTable, 'of'>;
 
-  constructor(fileOf: (path: string) => JournaledFile) {
-    this.fileOf = fileOf;
+  constructor(table: Pick<FileTable, 'of'>) {
+    this.table = table;
   }
 
   write(file: CommitFile, position: number, bytes: Buffer): void {
@@ -24,7 +26,7 @@ export class GatheredBatch implements CommitBatch {
   }
 
   replace(path: string, bytes: Buffer): void {
-    this.add({ kind: entryKinds.replace, path, position: 0, bytes }, this.fileOf(path));
+    this.add({ kind: entryKinds.replace, path, position: 0, bytes }, this.table.of(path));
   }
 
   note(key: string, bytes: Buffer): void {
@@ -50,6 +52,6 @@ export class GatheredBatch implements CommitBatch {
     if (file?.gone === true) return;
     this.entries.push(entry);
     this.files.push(file);
-    this.bytes += entryBytes(entry);
+    this.bytes += entryHeadBytes + entry.path.length + entry.bytes.length;
   }
 }

@@ -6,7 +6,6 @@ import {
   batchAlignment,
   batchHeadBytes,
   encodeBatch,
-  encodedLength,
   entryHeadBytes,
   entryKinds,
 } from './journal-format.ts';
@@ -270,7 +269,7 @@ test('bytes of a client that look like a group are none', async () => {
       bytes: Buffer.from('forged'),
     };
     const head = { sequence: 50, base: 50, segment: 50, unsynced: false, id: Buffer.alloc(8) };
-    const forged = Buffer.concat(encodeBatch(head, [entry], Buffer.alloc(encodedLength([entry]))));
+    const forged = Buffer.concat(encodeBatch(head, [entry]));
     const writer = world.writer(await world.open('always'));
     writer.write('a/victim', 0, 'real');
     await writer.committed();

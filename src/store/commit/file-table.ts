@@ -41,8 +41,6 @@ export class FileTable {
   private touched = new Set<JournaledFile>();
   /** May have something pending. */
   private readonly waiting = new Set<JournaledFile>();
-  /** Those that may have something pending, lazy ones too, by their absolute directory. */
-  private readonly byDirectory = new Map<string, Set<JournaledFile>>();
   /** By each of their paths. No two meet. */
   private readonly partings = new PathMap<Parting>();
 
@@ -63,14 +61,7 @@ export class FileTable {
 
   touch(file: JournaledFile): void {
     if (file.gone) return;
-    if (!this.touched.has(file)) {
-      const { directoryPath } = file;
-      this.byDirectory.set(
-        directoryPath,
-        (this.byDirectory.get(directoryPath) ?? new Set()).add(file),
-      );
-      this.touched.add(file);
-    }
+    this.touched.add(file);
     if (file.isLazy && this.access.lazyBytes > budgeted(lazyBytesMax)) file.writeLazily(false);
     if (!file.isLazy) this.waiting.add(file);
   }
@@ -85,27 +76,14 @@ export class FileTable {
     return this.touched.size;
   }
 
-  /** Call it after a checkpoint, so that files which nobody uses take no memory. */
-  forgetWritten(): void {
-    for (const [directory, files] of this.byDirectory) {
-      for (const file of files)
-        if (file.pendingBytes === 0 && !this.touched.has(file)) files.delete(file);
-      if (files.size === 0) this.byDirectory.delete(directory);
-    }
-  }
-
-  unwrittenBytes(): number {
-    return this.access.unwrittenBytes;
-  }
-
   /** Those that may have something to write. */
   unwritten(): JournaledFile[] {
     return [...this.waiting];
   }
 
-  /** The files of an absolute directory that have something to write. */
+  /** The files of a directory that have something to write. */
   pendingIn(directory: string): JournaledFile[] {
-    return [...(this.byDirectory.get(directory) ?? [])].filter((file) => file.pendingBytes > 0);
+    return [...this.known.childrenOf(directory)].flatMap((path) => this.pendingAt(path) ?? []);
   }
 
   /** The file of a path that has something to write. */
@@ -142,11 +120,11 @@ export class FileTable {
     for (const path of paths) this.partings.set(path, parting);
     for (const file of this.below(paths)) join(parting, file);
     try {
-      await Promise.all(parting.files.map((file) => file.still()));
+      for (const file of parting.files) if (file.steps > 0) await file.still();
       this.close(paths);
       const gone = new Set(paths);
       await leave((path) => void gone.delete(path));
-      for (const file of this.below([...gone])) this.drop(file);
+      for (const file of this.below(gone)) this.drop(file);
       this.close(paths);
       return [...gone];
     } finally {
@@ -174,11 +152,15 @@ export class FileTable {
     return undefined;
   }
 
-  private below(paths: readonly string[]): JournaledFile[] {
-    const { known } = this;
-    return paths
-      .flatMap((path) => known.inside(path))
-      .flatMap((one) => known.get(one)?.deref() ?? []);
+  private below(paths: Iterable<string>): JournaledFile[] {
+    const files: JournaledFile[] = [];
+    for (const path of paths) {
+      for (const one of this.known.inside(path)) {
+        const file = this.known.get(one)?.deref();
+        if (file !== undefined) files.push(file);
+      }
+    }
+    return files;
   }
 
   private drop(file: JournaledFile): void {

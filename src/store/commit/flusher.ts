@@ -10,6 +10,7 @@ import { budgeted } from '../../base/memory-budget.ts';
 import type { Timer, Timers } from '../../platform/clock.ts';
 import type { Logger } from '../../platform/logger.ts';
 import { manyFiles } from './each-file.ts';
+import type { FileAccess } from './file-access.ts';
 import type { FileTable } from './file-table.ts';
 import { smallBatchBytes } from './journal.ts';
 import type { JournaledFile } from './journaled-file.ts';
@@ -30,6 +31,7 @@ const smallWrites = { files: 8, bytes: 4 << 10 } as const;
 export class Flusher {
   error: NodeJS.ErrnoException | undefined;
   private readonly files: FileTable;
+  private readonly access: Pick<FileAccess, 'unwrittenBytes'>;
   private readonly timers: Timers;
   private readonly logger: Logger;
   /** The disk is full: what is not needed can go. */
@@ -38,26 +40,33 @@ export class Flusher {
   private flushing: Promise<void> | undefined;
   private stopped = false;
 
-  constructor(files: FileTable, timers: Timers, logger: Logger, onFull: () => void) {
+  constructor(
+    files: FileTable,
+    access: FileAccess,
+    timers: Timers,
+    logger: Logger,
+    onFull: () => void,
+  ) {
     this.onFull = onFull;
     this.files = files;
+    this.access = access;
     this.timers = timers;
     this.logger = logger;
   }
 
   /** Nothing has to wait for the files. */
   get hasCapacity(): boolean {
-    return this.error === undefined && this.files.unwrittenBytes() <= budgeted(unwrittenMaxBytes);
+    return this.error === undefined && this.access.unwrittenBytes <= budgeted(unwrittenMaxBytes);
   }
 
   /** Why nothing that takes room should be staged: its batch would fail. */
   get refusal(): Error | undefined {
-    return this.files.unwrittenBytes() > backlogMaxBytes ? this.error : undefined;
+    return this.access.unwrittenBytes > backlogMaxBytes ? this.error : undefined;
   }
 
   /** For a batch of so many bytes: waits while too much waits for the files. Rejects while they refuse it. */
   async makeRoom(bytes: number): Promise<void> {
-    if (this.files.unwrittenBytes() <= this.maxFor(bytes)) return;
+    if (this.access.unwrittenBytes <= this.maxFor(bytes)) return;
     await this.flush();
     if (this.error !== undefined) throw this.error;
   }
@@ -70,7 +79,7 @@ export class Flusher {
   /** Something was added. */
   soon(): void {
     if (this.flushing !== undefined || this.error !== undefined) return;
-    if (this.files.unwrittenBytes() >= flushBytes) void this.flush();
+    if (this.access.unwrittenBytes >= flushBytes) void this.flush();
     else this.later(flushDelayMs);
   }
 
@@ -96,12 +105,12 @@ export class Flusher {
     this.timer = undefined;
     try {
       do await this.write(this.files.unwritten());
-      while (this.files.unwrittenBytes() >= flushBytes && this.files.hasPending);
+      while (this.access.unwrittenBytes >= flushBytes && this.files.hasPending);
     } catch {
       this.later(retryDelayMs);
       return;
     }
-    if (this.files.unwrittenBytes() > 0) this.later(flushDelayMs);
+    if (this.access.unwrittenBytes > 0) this.later(flushDelayMs);
   }
 
   /** Writes what these files have pending. Rejects with the error. */
@@ -118,7 +127,7 @@ export class Flusher {
   }
 
   private areManySmall({ length }: readonly JournaledFile[]): boolean {
-    return length > smallWrites.files && this.files.unwrittenBytes() < length * smallWrites.bytes;
+    return length > smallWrites.files && this.access.unwrittenBytes < length * smallWrites.bytes;
   }
 
   private note(error: NodeJS.ErrnoException): void {

@@ -67,10 +67,6 @@ export interface JournalBatch extends BatchHead {
 export const noBytes = Buffer.alloc(0);
 const unsyncedFlag = 1;
 
-export function entryBytes(entry: JournalEntry): number {
-  return entryHeadBytes + Buffer.byteLength(entry.path) + entry.bytes.length;
-}
-
 export function alignBatch(length: number): number {
   return Math.ceil(length / batchAlignment) * batchAlignment;
 }
@@ -78,42 +74,40 @@ export function alignBatch(length: number): number {
 /** Larger pieces are not copied: they are written from where they lie. */
 const copiedBytesMax = 4 << 10;
 
-/** The number of bytes that the encoder copies. */
-export function copiedLength(entries: readonly JournalEntry[]): number {
-  let length = encodedLength(entries);
-  for (const { bytes } of entries) if (bytes.length > copiedBytesMax) length -= bytes.length;
-  return length;
-}
-
-export function encodedLength(entries: readonly JournalEntry[]): number {
+/** The length of a batch, and how much of it the encoder copies. */
+export function measureBatch(entries: readonly JournalEntry[]): { length: number; copied: number } {
   let length = batchHeadBytes;
-  for (const entry of entries) length += entryBytes(entry);
-  return length;
+  let apart = 0;
+  for (const { path, bytes } of entries) {
+    length += entryHeadBytes + Buffer.byteLength(path) + bytes.length;
+    if (bytes.length > copiedBytesMax) apart += bytes.length;
+  }
+  return { length, copied: length - apart };
 }
 
 /**
- * Encodes a batch as consecutive buffers. Copied bytes go to `into`, which must hold `copiedLength` bytes and must not
+ * Encodes a batch as consecutive buffers. Copied bytes go to `into`, which must have room for them and must not
  * change until the batch is written.
  */
 export function encodeBatch(
   head: BatchHead,
   entries: readonly JournalEntry[],
-  into: Buffer,
+  into: Buffer = Buffer.alloc(measureBatch(entries).copied),
 ): Buffer[] {
+  const view = new DataView(into.buffer, into.byteOffset, into.length);
   const parts: Buffer[] = [];
   let at = batchHeadBytes;
   let from = 0;
   let length = 0;
   for (const { kind, path, position, bytes } of entries) {
-    const pathBytes = into.write(path, at + entryHeadBytes);
-    into[at] = kind;
-    into[at + 1] = 0;
-    into.writeUInt16LE(pathBytes, at + 2);
-    into.writeUInt32LE(bytes.length, at + 4);
-    into.writeDoubleLE(position, at + 8);
+    const pathBytes = into.utf8Write(path, at + entryHeadBytes);
+    view.setUint16(at, kind, true);
+    view.setUint16(at + 2, pathBytes, true);
+    view.setUint32(at + 4, bytes.length, true);
+    view.setFloat64(at + 8, position, true);
     at += entryHeadBytes + pathBytes;
     if (bytes.length <= copiedBytesMax) {
-      bytes.copy(into, at);
+      into.set(bytes, at);
       at += bytes.length;
       continue;
     }
@@ -122,16 +116,20 @@ export function encodeBatch(
     from = at;
   }
   if (at > from) parts.push(into.subarray(from, at));
-  into.writeUInt32LE(magic, 0);
-  into.writeUInt32LE(at + length, 4);
-  into.writeDoubleLE(head.sequence, 16);
-  into.writeDoubleLE(head.base, 24);
-  into.writeDoubleLE(head.segment, 32);
-  into.writeUInt32LE(entries.length, 40);
-  into.writeUInt32LE(head.unsynced ? unsyncedFlag : 0, 44);
-  head.id.copy(into, 48);
-  const [first, ...others] = parts as [Buffer, ...Buffer[]];
-  hash64(key, first.subarray(hashedFrom), ...others).copy(into, checksumAt);
+  view.setUint32(0, magic, true);
+  view.setUint32(4, at + length, true);
+  view.setFloat64(16, head.sequence, true);
+  view.setFloat64(24, head.base, true);
+  view.setFloat64(32, head.segment, true);
+  view.setUint32(40, entries.length, true);
+  view.setUint32(44, head.unsynced ? unsyncedFlag : 0, true);
+  into.set(head.id, 48);
+  const first = new Uint8Array(
+    into.buffer,
+    into.byteOffset + hashedFrom,
+    parts[0]!.length - hashedFrom,
+  );
+  into.set(hash64(key, first, ...parts.slice(1)), checksumAt);
   return parts;
 }
 

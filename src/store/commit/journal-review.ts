@@ -24,7 +24,6 @@ import {
   numbersOf,
 } from './folder-changes.ts';
 import {
-  copiedLength,
   encodeBatch,
   entryKinds,
   type JournalBatch,
@@ -221,5 +220,5 @@ function encodeAsJournal(entries: readonly JournalEntry[]): Buffer {
     unsynced: false,
     id: Buffer.alloc(journalIdBytes),
   };
-  return Buffer.concat(encodeBatch(head, entries, Buffer.alloc(copiedLength(entries))));
+  return Buffer.concat(encodeBatch(head, entries));
 }

@@ -22,10 +22,9 @@ import type { Logger } from '../../platform/logger.ts';
 import type { FileAccess } from './file-access.ts';
 import {
   alignBatch,
-  copiedLength,
   encodeBatch,
-  encodedLength,
   type JournalEntry,
+  measureBatch,
   noBytes,
 } from './journal-format.ts';
 import { type FoundSegment, scanJournal } from './journal-scan.ts';
@@ -108,7 +107,7 @@ export class Journal {
 
   /** There is no room for a new segment, and a checkpoint would free an old one. */
   get awaitsCheckpoint(): boolean {
-    return this.refusal !== undefined && this.filled.length > 0;
+    return this.filled.length > 0 && this.refusal !== undefined;
   }
 
   /** The disk is full: what is not needed can go. */
@@ -152,13 +151,14 @@ export class Journal {
   async append(entries: readonly JournalEntry[], base: number, durable: Durable): Promise<void> {
     this.doubtfulBase = Math.max(this.doubtfulBase, base);
     if (durable === 'everything') await this.sync();
-    const length = encodedLength(entries);
+    const { length, copied } = measureBatch(entries);
     if (this.ended) throw new Error('the store is closed');
-    if (this.refusal !== undefined && length > smallBatchBytes) throw this.refusal;
-    if (this.refusal !== undefined && base > this.base) await this.leaveOnlySegment();
+    const { refusal } = this.spares;
+    if (refusal !== undefined && length > smallBatchBytes) throw refusal;
+    if (refusal !== undefined && base > this.base) await this.leaveOnlySegment();
     const segment = this.segmentWithCapacity(length) ?? (await this.turnSegment());
     const sync = durable !== 'nothing';
-    const parts = this.encode(entries, segment, length, base, sync);
+    const parts = this.encode(entries, segment, { length, copied }, base, sync);
     try {
       await this.write(
         segment,
@@ -184,11 +184,11 @@ export class Journal {
    * the cause.
    */
   appendNow(entries: readonly JournalEntry[]): boolean {
-    const length = encodedLength(entries);
+    const { length, copied } = measureBatch(entries);
     const current = this.segmentWithCapacity(length);
     const handle = current?.handle;
     if (current === undefined || handle?.writeNow === undefined) return false;
-    const parts = this.encode(entries, current, length, this.base, false);
+    const parts = this.encode(entries, current, { length, copied }, this.base, false);
     const [first] = parts as [Buffer];
     const bytes = parts.length === 1 ? first : Buffer.concat(parts, length);
     try {
@@ -203,7 +203,7 @@ export class Journal {
   private encode(
     entries: readonly JournalEntry[],
     segment: Segment,
-    length: number,
+    { length, copied }: ReturnType<typeof measureBatch>,
     base: number,
     sync: boolean,
   ): Buffer[] {
@@ -211,7 +211,6 @@ export class Journal {
     segment.usedBytes = Math.max(segment.usedBytes, segment.end + alignBatch(length));
     // After a crash of the machine there may be a gap before it.
     const unsynced = !sync || this.lastUnsynced >= base;
-    const copied = copiedLength(entries);
     if (this.scratch.length < copied) this.scratch = Buffer.allocUnsafeSlow(scratchSize(copied));
     const head = { sequence, base, segment: segment.number, unsynced, id };
     const parts = encodeBatch(head, entries, this.scratch);
@@ -233,7 +232,8 @@ export class Journal {
     }
     this.sequence++;
     this.recycle();
-    this.prepare();
+    // The next segment is made ready when this one is half full.
+    if (segment === this.current && segment.end * 2 >= segment.bytes) this.spares.prepare();
   }
 
   /** With `synced`, the batch is durable afterwards, and the witness has heard of it. */
@@ -243,44 +243,30 @@ export class Journal {
     length: number,
     synced: JournalEnd | undefined,
   ): Promise<void> {
-    if (synced === undefined) return this.writeUnsynced(segment, parts, length);
     const { witness } = this;
     const { handle, durable, end } = segment;
-    if (durable !== undefined && end + length <= segment.bytes) {
-      const withNote = witness?.writeBatch(durable, parts, end, synced);
-      await this.trust(segment, withNote ?? writeParts(durable, parts, end));
-      if (withNote !== undefined) return;
-    } else {
-      await this.writeUnsynced(segment, parts, length);
-      await this.trust(segment, handle.datasync());
+    const fits = end + length <= segment.bytes;
+    let isSyncing = false;
+    try {
+      if (synced !== undefined && durable !== undefined && fits) {
+        isSyncing = true;
+        const withNote = witness?.writeBatch(durable, parts, end, synced);
+        await (withNote ?? writeParts(durable, parts, end));
+        if (withNote !== undefined) return;
+      } else {
+        // After a crash, a size that is not aligned would look like a file that was cut off.
+        if (!fits) await handle.truncate(end + alignBatch(length));
+        await writeParts(handle, parts, end);
+        if (synced === undefined) return;
+        isSyncing = true;
+        await handle.datasync();
+      }
+    } catch (error) {
+      // A plain write without room only cuts the batch off, and the next one takes its place.
+      if (isSyncing || !isOutOfSpace(error)) this.abandon(segment);
+      throw error;
     }
     if (witness !== undefined) await witness.note(synced);
-  }
-
-  private async writeUnsynced(
-    segment: Segment,
-    parts: readonly Buffer[],
-    length: number,
-  ): Promise<void> {
-    const { handle, end } = segment;
-    try {
-      // After a crash, a size that is not aligned would look like a file that was cut off.
-      if (end + length > segment.bytes) await handle.truncate(end + alignBatch(length));
-      await writeParts(handle, parts, end);
-    } catch (error) {
-      // Without room the batch is cut off, and the next one takes its place.
-      if (!isOutOfSpace(error)) this.abandon(segment);
-      throw error;
-    }
-  }
-
-  private async trust(segment: Segment, work: Promise<void>): Promise<void> {
-    try {
-      await work;
-    } catch (error) {
-      this.abandon(segment);
-      throw error;
-    }
   }
 
   /**
@@ -301,7 +287,10 @@ export class Journal {
     for (const segment of [...this.filled, this.current]) {
       if (segment?.unsynced !== true || segment.failed || !isLive(segment)) continue;
       segment.unsynced = false;
-      await this.trust(segment, segment.handle.datasync());
+      await segment.handle.datasync().catch((error: unknown) => {
+        this.abandon(segment);
+        throw error;
+      });
     }
     if (this.lastUnsynced === lastUnsynced) this.lastUnsynced = 0;
   }
@@ -370,12 +359,6 @@ export class Journal {
     segment.lastSequence = 0;
     segment.unsynced = false;
     return segment;
-  }
-
-  /** Makes the next segment ready when the current one is half full. */
-  private prepare(): void {
-    const { current, spares } = this;
-    if (current !== undefined && current.end * 2 >= current.bytes) spares.prepare();
   }
 
   /** Segments whose batches are all void are used again. */

@@ -70,6 +70,8 @@ export class JournaledFile implements CommitFile {
   fresh = false;
   /** Its pending bytes are not the flusher's. */
   isLazy = false;
+  /** The number of steps that are under way. */
+  steps = 0;
   private readonly access: FileAccess;
   private pending: CommittedWrite[] = [];
   private draining: Promise<void> | undefined;
@@ -79,7 +81,6 @@ export class JournaledFile implements CommitFile {
   /** Reads that wait for the disk, and then copy from buffers that were pending. */
   private overlaidReads = 0;
   private readonly openReads: OpenRead[] = [];
-  private steps = 0;
   private whenStill: (() => void) | undefined;
 
   constructor(access: FileAccess, path: string) {
@@ -128,19 +129,20 @@ export class JournaledFile implements CommitFile {
     if (--this.steps === 0) this.whenStill?.();
   }
 
-  /** Resolves when no step is under way. */
-  async still(): Promise<void> {
-    if (this.steps > 0) await new Promise<void>((resolve) => (this.whenStill = resolve));
-    this.whenStill = undefined;
+  /** Call it while steps are under way. Resolves when they have ended. */
+  still(): Promise<void> {
+    return new Promise((resolve) => (this.whenStill = resolve));
   }
 
-  /** It was removed: nothing is written to it any more. */
+  /** It was removed: nothing is written to it any more. The caller closes it. */
   leave(): void {
-    this.gone = true;
+    this.gone = this.retired = true;
+    this.end = -1;
+    this.dirty = this.fresh = false;
+    this.entriesSynced = this.entriesMade;
     this.dropPending();
-    this.dirty = false;
     this.access.unsyncedSince.delete(this);
-    this.retire();
+    this.access.sealed.delete(this);
   }
 
   // ---- writing ----
@@ -256,8 +258,7 @@ export class JournaledFile implements CommitFile {
 
   /** Drops what is not being written yet. */
   dropPending(): void {
-    for (const { bytes } of this.pending.slice(this.inWrite)) this.count(-bytes.length);
-    this.pending.length = this.inWrite;
+    for (const { bytes } of this.pending.splice(this.inWrite)) this.count(-bytes.length);
   }
 
   /** Writes what is pending. Rejects with the error of the disk; then it is still pending. */

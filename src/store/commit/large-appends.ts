@@ -124,7 +124,7 @@ export class LargeAppends {
 
   /** Tells the journal where these files end, before anything is written behind that; false when it takes nothing. */
   private async announce(appends: readonly [JournaledFile, Append][]): Promise<boolean> {
-    const batch = new GatheredBatch((path) => this.files.of(path));
+    const batch = new GatheredBatch(this.files);
     try {
       for (const [file, { position }] of appends) {
         if (file.end < 0) file.end = await file.committedSize();
@@ -160,7 +160,7 @@ export class LargeAppends {
   }
 
   private rest({ entries, files }: GatheredBatch): GatheredBatch {
-    const rest = new GatheredBatch((path) => this.files.of(path));
+    const rest = new GatheredBatch(this.files);
     for (const [file, end] of this.tails) {
       if (file.gone) this.tails.delete(file);
       else rest.extent(file.path, end);

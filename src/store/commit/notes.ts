@@ -10,9 +10,9 @@ import { PathMap } from './path-map.ts';
 export class Notes {
   private readonly alive = new PathMap<Buffer[]>();
   /** Keys whose notes were dropped since the last batch. */
-  private dropped = new Set<string>();
+  private readonly dropped = new Set<string>();
   /** Drops of the batch that is under way. */
-  private inFlight = new Set<string>();
+  private inFlight: readonly string[] = [];
 
   constructor(found: ReadonlyMap<string, readonly Buffer[]>) {
     for (const [key, notes] of found) this.alive.set(key, [...notes]);
@@ -36,8 +36,8 @@ export class Notes {
   }
 
   collectDrops(batch: GatheredBatch): void {
-    this.inFlight = this.dropped;
-    this.dropped = new Set();
+    this.inFlight = [...this.dropped];
+    if (this.dropped.size > 0) this.dropped.clear();
     for (const key of this.inFlight) this.renew(key, batch);
     this.carried = batch.entries.length;
   }

@@ -26,48 +26,58 @@ export class PathMap<Value> {
   }
 
   private link(path: string): void {
-    const parent = parentOf(path);
-    if (parent === undefined) return;
-    const siblings = this.children.get(parent);
-    if (siblings !== undefined) {
-      siblings.add(path);
-      return;
+    for (let child = path; child !== '';) {
+      const parent = parentOf(child);
+      const siblings = this.children.get(parent);
+      this.children.set(parent, (siblings ?? new Set<string>()).add(child));
+      child = siblings === undefined ? parent : '';
     }
-    this.children.set(parent, new Set([path]));
-    this.link(parent);
   }
 
   delete(path: string): boolean {
-    if (!this.values.delete(path)) return false;
-    this.unlink(path);
+    const { values, children } = this;
+    if (!values.delete(path)) return false;
+    for (let child = path; child !== '' && !values.has(child) && !children.has(child);) {
+      const parent = parentOf(child);
+      const siblings = children.get(parent)!;
+      siblings.delete(child);
+      if (siblings.size === 0) children.delete(parent);
+      child = parent;
+    }
     return true;
   }
 
-  private unlink(path: string): void {
-    const parent = parentOf(path);
-    if (parent === undefined || this.values.has(path) || this.children.has(path)) return;
-    const siblings = this.children.get(parent)!;
-    siblings.delete(path);
-    if (siblings.size > 0) return;
-    this.children.delete(parent);
-    this.unlink(parent);
+  /** The paths directly in a directory that have a value, or something below them that has. */
+  childrenOf(path: string): Iterable<string> {
+    return this.children.get(path) ?? [];
   }
 
   /** The path itself and all that are below it, as far as they have a value. */
-  inside(path: string, found: string[] = []): string[] {
-    if (this.values.has(path)) found.push(path);
-    for (const child of this.children.get(path) ?? []) this.inside(child, found);
+  inside(path: string): string[] {
+    const found: string[] = [];
+    const paths = [path];
+    for (const one of paths) {
+      if (this.values.has(one)) found.push(one);
+      for (const child of this.children.get(one) ?? []) paths.push(child);
+    }
     return found;
   }
 
   /** The value of the path, or of the nearest directory around it that has one. */
   around(path: string): Value | undefined {
-    const parent = parentOf(path);
-    return this.values.get(path) ?? (parent === undefined ? undefined : this.around(parent));
+    for (
+      let end = path.length;
+      end > 0 && this.values.size > 0;
+      end = path.lastIndexOf('/', end - 1)
+    ) {
+      const value = this.values.get(path.slice(0, end));
+      if (value !== undefined) return value;
+    }
+    return undefined;
   }
 }
 
-function parentOf(path: string): string | undefined {
-  const slash = path.lastIndexOf('/');
-  return slash < 0 ? undefined : path.slice(0, slash);
+/** The topmost directory is ''. */
+function parentOf(path: string): string {
+  return path.slice(0, Math.max(0, path.lastIndexOf('/')));
 }

@@ -18,9 +18,8 @@ interface Retirement {
 
 export class Retirements {
   private asked: Retirement[] = [];
-  /** Of the batch under way. */
-  private due: Retirement[] = [];
-  private again: Retirement[] = [];
+  /** Those of the batch under way, with whether it says that they are retired. */
+  private readonly taken = new Map<Retirement, boolean>();
   private readonly owed = new Set<string>();
   private told: readonly string[] = [];
 
@@ -47,33 +46,29 @@ export class Retirements {
 
   /** Returns whether the batch has to be a durable one for this, or somebody waits for it. */
   collect(batch: GatheredBatch, isSettled: (file: JournaledFile) => boolean): boolean {
-    this.due = this.asked.filter(({ file }) => isSettled(file));
-    this.again = this.asked.filter((one) => !this.due.includes(one));
-    this.asked = [];
+    if (this.asked.length + this.owed.size === 0) return false;
     this.told = [...this.owed];
     for (const path of this.told) batch.mark(entryKinds.retireTree, path);
-    for (const { file } of this.due) batch.mark(entryKinds.retire, file.path);
-    return this.told.length + this.due.length + this.again.length > 0;
+    for (const one of this.asked.splice(0)) {
+      const isDue = isSettled(one.file);
+      this.taken.set(one, isDue);
+      if (isDue) batch.mark(entryKinds.retire, one.file.path);
+    }
+    return true;
   }
 
   /** Before anybody hears of the batch: who writes next writes to another file. */
   committed(): void {
-    for (const { file } of this.due) file.retire();
+    for (const [{ file }, isDue] of this.taken) if (isDue) file.retire();
     for (const path of this.told) this.owed.delete(path);
     this.told = [];
   }
 
   /** The batch has ended. */
   tell(error?: Error): void {
-    const { due, again } = this;
-    this.due = [];
-    this.again = [];
-    for (const one of due) {
-      if (error === undefined) one.resolve(true);
-      else one.reject(error);
-    }
-    for (const one of again) {
-      if (error === undefined) one.resolve(false);
+    for (const [one, isDue] of this.taken) {
+      this.taken.delete(one);
+      if (error === undefined) one.resolve(isDue);
       else one.reject(error);
     }
   }

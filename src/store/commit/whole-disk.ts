@@ -9,10 +9,9 @@ import type { FileTable } from './file-table.ts';
 import type { JournaledFile } from './journaled-file.ts';
 
 export function wholeDisk(disk: Disk, directory: string, files: FileTable): Disk {
+  const prefix = `${directory}/`;
   const pending = (path: string): JournaledFile | undefined =>
-    path.startsWith(`${directory}/`)
-      ? files.pendingAt(path.slice(directory.length + 1))
-      : undefined;
+    path.startsWith(prefix) ? files.pendingAt(path.slice(prefix.length)) : undefined;
   const whole: Pick<Disk, 'readFile' | 'stat' | 'readdir'> = {
     async readFile(path) {
       const file = pending(path);
@@ -27,10 +26,12 @@ export function wholeDisk(disk: Disk, directory: string, files: FileTable): Disk
       return { isDirectory: false, mtimeMs: 0, ...found, size: await file.size() };
     },
     async readdir(path) {
+      if (!`${path}/`.startsWith(prefix)) return disk.readdir(path);
+      const inside = path.slice(prefix.length);
       // One that is written meanwhile may be missing in the answer of the disk.
-      const before = files.pendingIn(path);
+      const before = files.pendingIn(inside);
       const names = new Set(await disk.readdir(path));
-      for (const file of [...before, ...files.pendingIn(path)]) {
+      for (const file of [...before, ...files.pendingIn(inside)]) {
         if (file.gone) continue;
         const name = basename(file.path);
         names.add(name);

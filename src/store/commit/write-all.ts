@@ -21,18 +21,23 @@ const partsMax = 512;
 const joinedBytesMax = 16 << 10;
 
 /** Writes what lies in several buffers, one behind the other. When it rejects nothing is being written any more. */
-export async function writeParts(
+export function writeParts(
   handle: FileHandle,
   parts: readonly Buffer[],
   position: number,
 ): Promise<void> {
+  if (parts.length === 1) return writeAll(handle, parts[0]!, position);
   let length = 0;
   for (const part of parts) length += part.length;
-  if (parts.length === 1 || length <= joinedBytesMax) {
-    const [only] = parts as [Buffer];
-    await writeAll(handle, parts.length === 1 ? only : Buffer.concat(parts, length), position);
-    return;
-  }
+  if (length > joinedBytesMax) return writePieces(handle, parts, position);
+  return writeAll(handle, Buffer.concat(parts, length), position);
+}
+
+async function writePieces(
+  handle: FileHandle,
+  parts: readonly Buffer[],
+  position: number,
+): Promise<void> {
   const pieces: Promise<void>[] = [];
   for (let at = position, left = parts; left.length > 0;) {
     const piece = firstOf(left);

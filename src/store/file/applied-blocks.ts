@@ -1,7 +1,7 @@
 /** Hot: the applied messages of a file store, as limits and purges search them (store/changes/store-backend.ts). */
 import type { Steps } from '../changes/change-line.ts';
 import type { Scan } from '../changes/scan.ts';
-import { type AppliedMessages, FoundMsg, type SearchResult } from '../changes/store-backend.ts';
+import type { AppliedMessages, FoundMsg, SearchResult } from '../changes/store-backend.ts';
 import type { FilterSet } from '../filter-set.ts';
 import type { SubjectIndex } from '../format/subject-index.ts';
 import { storeSizes } from '../sizes.ts';
@@ -9,7 +9,6 @@ import type { Block } from './block.ts';
 import { isMiss, type Miss, type Search } from './miss.ts';
 import type { Queries } from './queries.ts';
 import type { Reader } from './reader.ts';
-import { timeHiAt, timeLoAt } from './record.ts';
 import type { Searches } from './searches.ts';
 import type { StoreCore } from './store-core.ts';
 
@@ -23,7 +22,8 @@ export interface AppliedBlocksParts {
 }
 
 export class AppliedBlocks implements AppliedMessages {
-  readonly found = new FoundMsg();
+  readonly found: FoundMsg;
+  readonly counts: AppliedMessages['counts'];
   readonly index: SubjectIndex;
   /** What the last `cold` result needs. Undefined if that search has corrected a count, and only has to be repeated. */
   private miss: Miss | undefined = undefined;
@@ -35,21 +35,10 @@ export class AppliedBlocks implements AppliedMessages {
 
   constructor(parts: AppliedBlocksParts) {
     this.parts = parts;
-    this.core = parts.core;
+    this.core = this.counts = parts.core;
+    this.found = parts.reader.found;
     this.reader = parts.reader;
     this.index = parts.core.subjects.index;
-  }
-
-  get msgs(): number {
-    return this.core.msgs;
-  }
-
-  get bytes(): number {
-    return this.core.bytes;
-  }
-
-  get lastSequence(): number {
-    return this.core.lastSequence;
   }
 
   has(sequence: number): boolean {
@@ -59,33 +48,30 @@ export class AppliedBlocks implements AppliedMessages {
   next(from: number, set: FilterSet): SearchResult {
     const { core, reader } = this;
     if (!set.all) return this.take(reader.next(from, set));
-    for (let i = core.blockFrom(from); i < core.blocks.length; i++) {
-      const block = core.blocks[i]!;
-      const sequence = block.nextLive(from);
-      if (sequence === 0) continue;
-      const result = reader.describe(block, sequence);
-      if (result !== 'damaged') return this.take(result);
-      this.parts.dropLost(block, sequence);
-      return this.cold(sequence);
-    }
-    return 'none';
+    const block = core.blockWithLive(from);
+    if (block === undefined) return 'none';
+    const sequence = block.nextLive(from);
+    const result = reader.describe(block, sequence);
+    if (result !== 'damaged') return this.take(result);
+    this.parts.dropLost(block, sequence);
+    return this.cold(sequence);
   }
 
   nextOfSubject(from: number, subject: string, entry: number): SearchResult {
     const { reader, index } = this;
     const { subjects } = this.core;
-    let sequence = index.firstSequence(entry);
+    let { firstSequence: sequence, firstSize: size } = index.read(entry);
     if (sequence < from && subjects.isKnown(entry)) {
       sequence = subjects.nextOf(entry, from);
       if (sequence === 0) return 'none';
+      size = subjects.sizeOf(entry, sequence);
     }
     if (sequence >= from && !this.has(sequence)) {
       // The message was lost through damage, and its subject was unknown then.
       subjects.removeLost(entry, sequence);
       return this.cold(sequence);
     }
-    const size = sequence >= from ? subjects.sizeOf(entry, sequence) : 0;
-    if (size > 0) return this.found.set(sequence, subject, size, 0, 0);
+    if (sequence >= from && size > 0) return this.found.set(sequence, subject, size, 0, 0);
     const floor = sequence || Math.max(subjects.floorOf(entry), this.core.firstSequence);
     const result = this.take(reader.next(Math.max(from, floor), reader.filterSets.ofOne(subject)));
     if (sequence === 0 && from <= floor && result !== 'none')
@@ -95,13 +81,9 @@ export class AppliedBlocks implements AppliedMessages {
 
   /** Sets `found` to the reader's result. */
   take(result: Search): SearchResult {
-    const { reader, found } = this;
-    if (isMiss(result)) return this.cold(result.sequence, result);
-    if (result !== 'ok') return 'none';
-    const { segment, sequence, at } = reader;
-    const hi = segment === undefined ? 0 : timeHiAt(segment.view, at);
-    const lo = segment === undefined ? 0 : timeLoAt(segment.view, at);
-    return found.set(sequence, reader.subject(), reader.size(), hi, lo);
+    if (result !== 'ok') return isMiss(result) ? this.cold(result.sequence, result) : 'none';
+    this.reader.summarize();
+    return result;
   }
 
   private cold(sequence: number, miss?: Miss): 'cold' {

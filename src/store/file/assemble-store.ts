@@ -6,7 +6,6 @@ import { StreamChanges } from '../changes/stream-changes.ts';
 import { SubjectPages } from '../subject-pages.ts';
 import { AppliedBlocks } from './applied-blocks.ts';
 import { Applier } from './apply.ts';
-import type { Block } from './block.ts';
 import { IndexFiles } from './block-index/index-files.ts';
 import { Indexer } from './block-index/indexer.ts';
 import { Indexes } from './block-index/indexes.ts';
@@ -28,7 +27,6 @@ import { LocalBlocks } from './local-blocks.ts';
 import { LostSubjects } from './lost-subjects.ts';
 import { Maintenance } from './maintenance.ts';
 import { MarkerOffers } from './marker-offers.ts';
-import { OffloadStore } from './offload-store.ts';
 import { Queries } from './queries.ts';
 import { Reader } from './reader.ts';
 import { readMissingTtls } from './recovery.ts';
@@ -44,14 +42,13 @@ import type { StoreCore } from './store-core.ts';
 import type { StoreKeys } from './store-keys.ts';
 import { Tail } from './tail.ts';
 import { UnfinishedNote } from './unfinished-note.ts';
-import { WholeReads } from './whole-reads.ts';
 
 /** Whoever needs parts picks them from this type. */
 export type StoreAssembly = Readonly<ReturnType<typeof assembleStore>>;
 
 /** `core` has been recovered. Parts that need each other get a function, which is not called before all of them exist. */
 export function assembleStore(core: StoreCore, keys: StoreKeys) {
-  const { clock, blockBytesMax, encryption } = core.parts;
+  const { clock, committer, blockBytesMax, encryption } = core.parts;
 
   // ---- reading ----
   const indexFiles = new IndexFiles(core.parts, keys);
@@ -65,8 +62,7 @@ export function assembleStore(core: StoreCore, keys: StoreKeys) {
   const indexer: Indexer = new Indexer(core, indexFiles, loader);
   const searches = new Searches(core, reader, loader);
   const queries = new Queries(core, reader, loader, searches);
-  const heads = new BlockReads({ core, reader, searches, queries });
-  const whole = new WholeReads(heads);
+  const heads = new BlockReads(core, reader, searches, queries);
   const pages = new SubjectPages(core.subjects.index, reader.questions, () => clock.monotonicMs());
 
   // ---- writing ----
@@ -84,16 +80,8 @@ export function assembleStore(core: StoreCore, keys: StoreKeys) {
     queries,
     dropLost: (block, sequence) => damage.dropLost(block, sequence),
   });
-  const stream: StagedStream<Segment> = new StagedStream(applied, () => commits.enlist());
-  const staging: Staging = new Staging({
-    core,
-    reader,
-    applied,
-    stream,
-    tail,
-    onExpiring: (subject) => void markers.expiring.add(subject),
-    onErasing: (...erasure) => remains.onErasing(...erasure),
-  });
+  const stream: StagedStream<Segment> = new StagedStream(applied, () => committer.enlist(commits));
+  const staging = new Staging(core, stream, tail);
   const markers = new MarkerOffers(core, staging);
   const applier: Applier = new Applier(core, {
     onEmptied: (block) => life.onEmptied(block),
@@ -132,14 +120,13 @@ export function assembleStore(core: StoreCore, keys: StoreKeys) {
     },
   });
   const lostSubjects = new LostSubjects(core, new BlockMessages(core, indexFiles, loader));
-  const close = (block: Block): void => staging.close(block);
   const damage = new Damage({
     core,
     loader,
     indexer,
     applier,
     lostSubjects,
-    seal: close,
+    seal: (block) => staging.close(block),
   });
 
   // ---- removing messages ----
@@ -158,6 +145,9 @@ export function assembleStore(core: StoreCore, keys: StoreKeys) {
     removals: new BlockRemovals({
       core,
       staging,
+      tail,
+      reader,
+      markers,
       applied,
       remains,
       front: new FrontCut({ core, reader, staging, remains, kept, life, lostSubjects }),
@@ -176,20 +166,7 @@ export function assembleStore(core: StoreCore, keys: StoreKeys) {
   const writing = { core, loader, keyFiles, tail, staging, markers, applier, gone, unfinished };
   const parts = { ...writing, indexer, life, maintenance, expiry, changes, ledger, lineage };
   const commits: StoreCommits = new StoreCommits({ ...parts, reader, searches });
-  const reading = { reader, heads, whole, local, queries, pages };
-  const offload = new OffloadStore({
-    core,
-    loader,
-    heads,
-    whole,
-    local,
-    maintenance,
-    changes,
-    ledger,
-    lineage,
-    tail,
-    close,
-  });
+  const reading = { reader, heads, local, queries, pages };
   const background = { pace, remover, remains, retry };
-  return { ...parts, ...reading, ...background, offload, commits, lostSubjects, damage };
+  return { ...parts, ...reading, ...background, commits, lostSubjects, damage };
 }

@@ -37,6 +37,8 @@ function isWritten({ block, start, end }: Segment): boolean {
 export class BlockCache {
   private readonly fullBytes: number;
   bytes = 0;
+  /** What could not be evicted exceeded the limit when something was added last. */
+  isOverfull = false;
   /** These are few and small, so they do not count towards the cache's size. */
   readonly singles = new SingleRecords();
   /** The compressed block that was decoded last. Its segments stay, because decoding one costs as much as decoding all. */
@@ -156,13 +158,15 @@ export class BlockCache {
   }
 
   private trim(): void {
+    const { bytesMax } = this;
     let candidate = this.oldest;
     // The newest is about to be read: it stays even when it is larger than the cache.
-    while (this.bytes > this.bytesMax && candidate !== undefined && candidate !== this.newest) {
+    while (this.bytes > bytesMax && candidate !== undefined && candidate !== this.newest) {
       const { newer } = candidate;
       if (!candidate.pinned && candidate.block !== this.decoded) this.evict(candidate);
       candidate = newer;
     }
+    this.isOverfull = this.bytes > bytesMax;
   }
 
   /** Returns the number of bytes that were freed. */

@@ -18,6 +18,7 @@ import { SequenceSet } from '../format/sequence-set.ts';
 import type { BlockCipher } from './block-cipher.ts';
 import type { BlockIndex } from './block-index/block-index.ts';
 import { LengthSums } from './length-sums.ts';
+import { timeHiAt, timeLoAt } from './record.ts';
 import type { Segment } from './segment.ts';
 
 /**
@@ -201,7 +202,7 @@ export class Block {
     }
     this.msgs--;
     this.bytes -= size;
-    this.addMissing(sequence, sequence);
+    (this.deleted ??= new SequenceSet()).add(sequence);
   }
 
   /** Removes the first `msgs` messages, which end at `sequence`. The time of the new first message is 0 until it is read. */
@@ -215,10 +216,11 @@ export class Block {
       this.deleted = undefined;
       return;
     }
-    const { deleted } = this;
+    const { deleted, firstSequence } = this;
     this.firstSequence = deleted === undefined ? sequence + 1 : deleted.nextMissing(sequence + 1);
-    deleted?.deleteBelow(this.firstSequence);
-    if (deleted?.size === 0) this.deleted = undefined;
+    if (deleted === undefined || this.firstSequence === firstSequence + msgs) return;
+    deleted.deleteBelow(this.firstSequence);
+    if (deleted.size === 0) this.deleted = undefined;
   }
 
   /** Ends the block at `last`, a live message or the stream's last sequence. No later sequence has a record any more. */
@@ -288,6 +290,24 @@ export class Block {
   covers(sequence: number): boolean {
     if (this.starts.length === 0) return false;
     return this.tableComplete || this.tableLast >= sequence;
+  }
+
+  /** The segment that has the message, if it is in memory. */
+  resident(sequence: number): Segment | undefined {
+    const segment = this.segments[this.segmentOf(sequence)];
+    if (segment === undefined) return undefined;
+    return sequence <= segment.lastSequence || this.covers(sequence) ? segment : undefined;
+  }
+
+  /** Sets the time of the first message if that needs no disk read. Returns false if it is still unknown. */
+  settleFirstTime(): boolean {
+    if (this.msgs === 0 || this.firstHi !== 0 || this.firstLo !== 0) return true;
+    const segment = this.resident(this.firstSequence);
+    const at = segment?.find(this.firstSequence) ?? -1;
+    if (segment === undefined || at < 0) return false;
+    this.firstHi = timeHiAt(segment.view, at);
+    this.firstLo = timeLoAt(segment.view, at);
+    return true;
   }
 
   /** Where a segment ends, as far as is known. */

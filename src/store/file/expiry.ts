@@ -128,7 +128,7 @@ export class Expiry {
   private nextAgeMs(head: Block): number {
     const { core } = this;
     const age = Number(core.config.maxAgeNs) / 1e6;
-    if (this.ageCursor <= head.firstSequence && core.settleFirstTime(head)) {
+    if (this.ageCursor <= head.firstSequence && head.settleFirstTime()) {
       // This may be too early, because the first message may be exempt from the age limit.
       const { firstHi, firstLo } = head;
       if (this.core.timed.immortals.size === 0) return millisOf(firstHi, firstLo) + age;

@@ -1,9 +1,9 @@
 /**
  * The file store of one stream, in nats-server's format. This class only passes each call of `StreamStore` on to the part that
- * does the work. The parts are put together in assemble-store.ts, started in open-store.ts and stopped in close-store.ts.
+ * does the work, except for the reads, which it inherits. The parts are put together in assemble-store.ts, started in open-store.ts and stopped in close-store.ts.
  *
- * - `stage` encodes records into the tail (staging.ts, tail.ts) and notes what they mean in a ring. What is removed is
- *   decided in store/changes/. When the bytes are durable, the ring is applied in order (store-commits.ts, apply.ts).
+ * - `stage` encodes records into the tail (staging.ts, tail.ts) and notes what they mean in a queue. What is removed is
+ *   decided in store/changes/. When the bytes are durable, the queue is applied in order (store-commits.ts, apply.ts).
  * - Blocks (block.ts) are small records; their bytes are cached in segments (segment.ts), loaded when asked for (loader.ts).
  *   Questions are answered from there (reader.ts, searches.ts, queries.ts). A full block has an index of its
  *   subjects, which says what to load (block-index/).
@@ -12,15 +12,12 @@
 
 import { runAll } from '../../base/run-all.ts';
 import type { StreamChanges } from '../changes/stream-changes.ts';
-import type { StoredMsg } from '../stored-msg.ts';
 import type {
   ConfigChange,
   DueSchedule,
   MatchCount,
-  MessageReads,
   NewMsg,
   PurgeRequest,
-  ReadResult,
   RemovalReason,
   StoreConfig,
   StoreListener,
@@ -28,37 +25,37 @@ import type {
   StoreSnapshot,
   StoreState,
   StreamStore,
-  Upcoming,
 } from '../stream-store.ts';
 import type { SubjectPage } from '../subject-pages.ts';
 import type { StoreAssembly } from './assemble-store.ts';
 import { closeStore, destroyStore } from './close-store.ts';
-import type { OffloadStore } from './offload-store.ts';
+import { OffloadStore } from './offload-store.ts';
 import { recordBytesMax, recordSize } from './record.ts';
 import { readMissingTtls } from './recovery.ts';
 import type { BlockEnd } from './restore-messages.ts';
 import type { Staging } from './staging.ts';
 import type { StoreCore } from './store-core.ts';
-import type { WholeReads } from './whole-reads.ts';
+import { WholeReads } from './whole-reads.ts';
 
 export { BlockCache } from './block-cache.ts';
 export { openFileStore } from './open-store.ts';
 export type { FileStoreParts, StoreEncryption } from './store-parts.ts';
 export { encodeStreamMeta, readStreamMeta, writeStreamMeta } from './stream-meta.ts';
 
-export class FileStreamStore implements StreamStore {
+export class FileStreamStore extends WholeReads implements StreamStore {
   readonly storage = 'file';
+  readonly offload: OffloadStore;
   private readonly parts: StoreAssembly;
   /** These parts are used for every message. */
   private readonly core: StoreCore;
-  private readonly whole: WholeReads;
   private readonly staging: Staging;
   private readonly changes: StreamChanges;
 
   constructor(parts: StoreAssembly) {
+    super(parts.heads);
+    this.offload = new OffloadStore(parts, this);
     this.parts = parts;
     this.core = parts.core;
-    this.whole = parts.whole;
     this.staging = parts.staging;
     this.changes = parts.changes;
   }
@@ -90,7 +87,7 @@ export class FileStreamStore implements StreamStore {
   }
 
   get stagedBytes(): number {
-    return this.staging.bytes;
+    return this.staging.stream.stagedBytes;
   }
 
   get isOutpaced(): boolean {
@@ -102,9 +99,9 @@ export class FileStreamStore implements StreamStore {
   }
 
   stage(msg: NewMsg): number {
-    const sequence = this.staging.stage(msg);
-    this.changes.onMessage(sequence, msg.subject, this.staging.lastSize);
-    return sequence;
+    const change = this.staging.stage(msg);
+    this.changes.enforcement.onMessage(change);
+    return change.sequence;
   }
 
   stageSkip(through: number, timeHi: number, timeLo: number): void {
@@ -186,40 +183,12 @@ export class FileStreamStore implements StreamStore {
     return this.parts.queries.state();
   }
 
-  read(sequence: number, into: StoredMsg): ReadResult {
-    return this.whole.read(sequence, into);
-  }
-
-  readNext(from: number, filters: readonly string[], into: StoredMsg): ReadResult {
-    return this.whole.readNext(from, filters, into);
-  }
-
-  readLast(filter: string, into: StoredMsg): ReadResult {
-    return this.whole.readLast(filter, into);
-  }
-
-  warm(sequence: number, upcoming?: Upcoming): Promise<void> {
-    return this.whole.warm(sequence, upcoming);
-  }
-
-  warmNext(from: number, filters: readonly string[], isWanted?: () => boolean): Promise<void> {
-    return this.whole.warmNext(from, filters, isWanted);
-  }
-
-  warmLast(filter: string, isWanted?: () => boolean): Promise<void> {
-    return this.whole.warmLast(filter, isWanted);
-  }
-
   snapshot(filters: readonly string[], through: number): StoreSnapshot {
     const { heads, reader } = this.parts;
-    return this.whole.over(
+    return this.over(
       this.core.snapshots.take(heads, filters, reader.filterSets.of(filters), through),
       filters,
     );
-  }
-
-  get heads(): MessageReads {
-    return this.parts.heads;
   }
 
   subjects(filter: string, page: SubjectPage): Promise<number> {
@@ -312,10 +281,6 @@ export class FileStreamStore implements StreamStore {
   /** Rejects when what is staged cannot be written; it is closed all the same. */
   close(): Promise<void> {
     return closeStore(this.parts, this);
-  }
-
-  get offload(): OffloadStore {
-    return this.parts.offload;
   }
 
   /** The start found its state from the blocks, and no journal said what had happened to them last. */

@@ -93,14 +93,7 @@ export class FrontCut {
       core.subjects.clear([...subjects]);
       for (const { sequence, subject, size } of rest) {
         const { number } = core.blocks[core.blockFrom(sequence)]!;
-        core.subjects.add(
-          Buffer.from(subject, 'latin1'),
-          0,
-          subject.length,
-          number,
-          sequence,
-          size,
-        );
+        core.subjects.add(subject, number, sequence, size);
       }
     };
     return {

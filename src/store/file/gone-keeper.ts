@@ -5,7 +5,6 @@
  * Each batch has a note in the journal with the sequences that it removes in this way. When the notes have grown, and at a
  * clean shutdown, `tnatsd-gone.db` (gone-file.ts) takes their place.
  */
-import { stagedKinds } from '../changes/staged-queue.ts';
 import type { StagedStream } from '../changes/staged-stream.ts';
 import type { CommitBatch } from '../committer.ts';
 import { ByteWriter } from '../format/byte-writer.ts';
@@ -135,15 +134,15 @@ export class GoneKeeper {
 
   /** Runs of sequences, each as its first one and its length. Undefined: the batch has no such removal. */
   private encodeRemovals(): Buffer | undefined {
-    const { head, collected, mask, kinds, segments, sequences } = this.stream.queue;
+    const { head, collected, mask, slots } = this.stream.queue;
     let first = 0;
     let count = 0;
     for (let number = head; number < collected; number++) {
-      const at = number & mask;
-      if (kinds[at] !== stagedKinds.remove || segments[at] !== undefined) continue;
-      if (sequences[at] !== first + count) {
+      const { kind, place, sequence } = slots[number & mask]!;
+      if (kind !== 'remove' || place !== undefined) continue;
+      if (sequence !== first + count) {
         if (count > 0) writeRun(first, count);
-        first = sequences[at]!;
+        first = sequence;
         count = 0;
       }
       count++;

@@ -35,11 +35,11 @@ export class HeadReader {
   /** The stream's state includes the time of the first message, so this reads it if it is unknown. */
   settleFirstTime(): void {
     const { core } = this;
-    if (core.msgs === 0 || core.settleFirstTime(core.head)) return;
-    const block = core.head;
+    const block = core.msgs > 0 ? core.head : undefined;
+    if (block === undefined || block.settleFirstTime()) return;
     // No change depends on it, and the next commit tries again.
     const loaded = this.parts.loader.load(block, block.firstSequence).catch(() => {});
-    core.track(loaded.then(() => void core.settleFirstTime(block)));
+    core.track(loaded.then(() => void block.settleFirstTime()));
   }
 
   /** A batch has removed this many bytes from the front of the stream. */

@@ -143,20 +143,16 @@ function readSubjects(from: ByteReader, subjects: SubjectTable, entries: Uint32A
 }
 
 export function writeSubject(to: ByteWriter, subjects: SubjectTable, entry: number): void {
-  if (!subjects.isKnown(entry)) {
-    to.uvarint(0);
-    to.uvarint(subjects.index.firstSequence(entry));
-    to.uvarint(subjects.firstSize(entry));
-    to.uvarint(subjects.index.lastSequence(entry));
-    to.uvarint(subjects.lastSize(entry));
-    return;
-  }
-  const first = subjects.index.firstSequence(entry);
+  const { firstSequence, lastSequence, lastSize } = subjects.index.read(entry);
+  const isKnown = subjects.isKnown(entry);
   // Most keys of a bucket have one value, which needs no list.
-  if (first === subjects.index.lastSequence(entry)) {
-    to.uvarint(1);
-    to.uvarint(first);
+  if (!isKnown || firstSequence === lastSequence) {
+    to.uvarint(isKnown ? 1 : 0);
+    to.uvarint(firstSequence);
     to.uvarint(subjects.firstSize(entry));
+    if (isKnown) return;
+    to.uvarint(lastSequence);
+    to.uvarint(lastSize);
     return;
   }
   const { sequences, sizes } = subjects.messages(entry);
@@ -173,10 +169,13 @@ export function writeSubject(to: ByteWriter, subjects: SubjectTable, entry: numb
 function readSubject(from: ByteReader, subjects: SubjectTable, entry: number): void {
   const count = from.uvarint();
   if (count === 0) {
-    subjects.setFirst(entry, from.uvarint(), from.uvarint());
-    subjects.setLast(entry, from.uvarint(), from.uvarint());
-    if (subjects.index.lastSequence(entry) === 0)
-      subjects.withoutLast.set(entry, Number.POSITIVE_INFINITY);
+    const row = subjects.index.edit(entry);
+    row.firstSequence = from.uvarint();
+    row.firstSize = from.uvarint();
+    row.lastSequence = from.uvarint();
+    row.lastSize = from.uvarint();
+    subjects.index.save(row);
+    if (row.lastSequence === 0) subjects.withoutLast.set(entry, Number.POSITIVE_INFINITY);
   }
   for (let i = 0, sequence = 0; i < count; i++) {
     sequence += from.uvarint();

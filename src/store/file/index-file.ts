@@ -172,11 +172,12 @@ class IndexReader {
   private async decode(content: Buffer): Promise<IndexDb> {
     const { index } = this.core.subjects;
     const onSubject: SubjectVisitor = (buffer, start, end, total, first, last) => {
-      const entry = index.ensure(buffer, start, end);
-      index.setTotal(entry, total);
-      index.setFirstBlock(entry, first);
-      index.setLastBlock(entry, last);
-      this.entries[this.count++] = entry;
+      const row = index.edit(index.ensure(buffer, start, end));
+      row.total = total;
+      row.firstBlock = first;
+      row.lastBlock = last;
+      index.save(row);
+      this.entries[this.count++] = row.entry;
     };
     const steps = decodeIndexDbInSteps(content, onSubject, (subjects) => {
       index.expect(subjects);

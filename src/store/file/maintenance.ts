@@ -147,14 +147,14 @@ export class Maintenance {
   private isFarBehind(): boolean {
     const { core } = this;
     const changes = core.changes - this.tried;
-    return changes >= changesBetweenSaves(core.subjects.size) && gainsFromSavedState(core);
+    return changes >= changesBetweenSaves(core.subjects.index.size) && gainsFromSavedState(core);
   }
 
   /** With many subjects the delay is longer, so that the share of the processor stays the same. */
   private isIndexDue(): boolean {
     const { core } = this;
     if (this.isOutdated && gainsFromSavedState(core)) return true;
-    const factor = Math.max(1, core.subjects.size / storeSizes.subjectsPerIndexDelay);
+    const factor = Math.max(1, core.subjects.index.size / storeSizes.subjectsPerIndexDelay);
     const isTime = core.parts.clock.monotonicMs() - this.indexMs >= this.indexDelayMs * factor;
     return this.isFarBehind() || (isTime && (core.changes !== this.indexed || this.erasures > 0));
   }

@@ -18,6 +18,7 @@ import type { LocalBlocks } from './local-blocks.ts';
 import type { Maintenance } from './maintenance.ts';
 import { sizeAt } from './record.ts';
 import type { RemovalLedger } from './removal-ledger.ts';
+import type { Staging } from './staging.ts';
 import type { StoreCore } from './store-core.ts';
 import type { Tail } from './tail.ts';
 import type { WholeReads } from './whole-reads.ts';
@@ -50,15 +51,13 @@ export interface OffloadStoreParts {
   readonly core: StoreCore;
   readonly loader: Loader;
   readonly heads: MessageReads;
-  readonly whole: WholeReads;
   readonly local: LocalBlocks;
   readonly maintenance: Pick<Maintenance, 'convert'>;
   readonly changes: Pick<StreamChanges, 'settled'>;
   readonly ledger: RemovalLedger;
   readonly lineage: LineageFile;
   readonly tail: Pick<Tail, 'limitBlocks'>;
-  /** Ends the block if it is the last one. */
-  close(block: Block): void;
+  readonly staging: Pick<Staging, 'close'>;
 }
 
 export class OffloadStore {
@@ -73,12 +72,12 @@ export class OffloadStore {
   private readonly core: StoreCore;
   private readonly parts: OffloadStoreParts;
 
-  constructor(parts: OffloadStoreParts) {
+  constructor(parts: OffloadStoreParts, whole: WholeReads) {
     this.parts = parts;
     this.core = parts.core;
     this.turns = parts.core.turns;
     this.heads = parts.heads;
-    this.whole = parts.whole;
+    this.whole = whole;
     this.local = parts.local;
     this.ledger = parts.ledger;
     this.lineage = parts.lineage;
@@ -221,7 +220,7 @@ export class OffloadStore {
 
   /** Only closed blocks can be replaced, and the last block of a quiet stream would stay open for good. */
   close(block: BlockView): void {
-    this.parts.close(block as Block);
+    this.parts.staging.close(block as Block);
   }
 
   /** Further blocks end at this size, if it is below the usual one. */

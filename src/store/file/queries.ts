@@ -41,8 +41,8 @@ export class Queries {
   state(): StoreState {
     const { core } = this;
     const head = core.msgs > 0 ? core.head : undefined;
-    if (head !== undefined) core.settleFirstTime(head);
-    const first = core.firstSequence;
+    head?.settleFirstTime();
+    const first = head?.firstSequence ?? core.firstSequence;
     return {
       msgs: core.msgs,
       bytes: core.bytes,
@@ -52,7 +52,7 @@ export class Queries {
       firstTimeLo: head?.firstLo ?? 0,
       lastTimeHi: core.lastHi,
       lastTimeLo: core.lastLo,
-      numSubjects: core.subjects.size,
+      numSubjects: core.subjects.index.size,
       numDeleted: core.msgs === 0 ? 0 : core.lastSequence - first + 1 - core.msgs,
       lost:
         core.lostSequences.length === 0 && core.lostBytes === 0
@@ -208,7 +208,7 @@ export class Queries {
     let count = 0;
     for (let at = block.nextLive(first); at > 0 && at <= last; at = block.nextLive(at)) {
       if (core.closed || block.removed) return count;
-      const segment = core.resident(block, at);
+      const segment = block.resident(at);
       const isIndexed = segment === undefined || block.hasIndex;
       const matches = isIndexed ? indexes.matches(block, set) : undefined;
       if (matches !== undefined) {
@@ -268,7 +268,7 @@ export class Queries {
         continue;
       }
       if (result !== 'ok' || reader.sequence > upTo) break;
-      last.set(reader.subject(), reader.sequence);
+      last.set(reader.summarize().subject, reader.sequence);
       if (max > 0 && last.size > max) throw new TooManySubjectsError(`more than ${max} subjects`);
       at = reader.sequence + 1;
       if (looked % turns.share === 0) await turns.next();
@@ -294,7 +294,7 @@ export class Queries {
     for (;;) {
       const sequence = block.nextLive(at);
       if (sequence === 0 || block.removed) return 0;
-      const segment = this.core.resident(block, sequence);
+      const segment = block.resident(sequence);
       if (segment === undefined) {
         if (this.core.isClosing) throw new StoreClosedError();
         await this.loader.load(block, sequence);

@@ -47,7 +47,6 @@ export class ReadPlans {
 
   /** The plan for a search from a sequence on, which must not be above the last one. Use it at once. */
   choose(set: FilterSet, from: number): ReadPlan {
-    if (set.all) return searchAll;
     if (set.literal !== undefined) return this.ofSubject(set);
     const list = this.lists.of(set, from);
     if (list !== undefined) return anyBlock(list.through, list.sequences);
@@ -59,7 +58,7 @@ export class ReadPlans {
     const { core } = this;
     if (core.lastSequence - from >= storeSizes.fewSubjects + filters.length) return false;
     const block = core.blocks[core.blockFrom(from)];
-    return block !== undefined && core.resident(block, from) !== undefined;
+    return block?.resident(from) !== undefined;
   }
 
   /** The plan that says whether this block can have a match. */

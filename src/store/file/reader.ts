@@ -2,7 +2,7 @@
  * Hot: finds and reads applied messages in memory. Nothing here waits: a search that needs more returns a `Miss`, which says
  * what to load. Budget: no allocation for `read` and `readNext` of all subjects.
  *
- * A search follows the plan for its filter (read-plans.ts). It takes its matches from a list, or goes from block to block. In a
+ * A search with a filter follows the plan for it (read-plans.ts). It takes its matches from a list, or goes from block to block. In a
  * block it looks through the segments that are in the cache. At the first one that is not, it asks the block's index. So a search may
  * find a message whose record is not in memory. Segments are loaded instead if the block has no index, or if the filter is known to
  * match in most of them.
@@ -10,6 +10,7 @@
 
 import { firstAtLeast } from '../../base/first-at-least.ts';
 import { isLiteral } from '../../subject/tokens.ts';
+import { FoundMsg } from '../changes/store-backend.ts';
 import { type FilterSet, FilterSets } from '../filter-set.ts';
 import { LastMatches, type LastMatchesHost } from '../last-matches.ts';
 import { storeSizes } from '../sizes.ts';
@@ -21,7 +22,7 @@ import type { Indexes } from './block-index/indexes.ts';
 import type { IndexRows } from './block-index/rows.ts';
 import { isMiss, type Miss, type Search } from './miss.ts';
 import type { ReadPlan } from './read-plans.ts';
-import { fillMsg, messageSizeAt, subjectOf } from './record.ts';
+import { fillFound, fillMsg } from './record.ts';
 import type { Segment } from './segment.ts';
 import type { StoreCore } from './store-core.ts';
 
@@ -35,6 +36,8 @@ export class Reader implements LastMatchesHost {
   segment: Segment | undefined = undefined;
   at = 0;
   sequence = 0;
+  /** The same result, after `summarize`. */
+  readonly found = new FoundMsg();
   private rows: IndexRows | undefined = undefined;
   /** How many more messages the current search may pass over. */
   private passesLeft = 0;
@@ -50,14 +53,11 @@ export class Reader implements LastMatchesHost {
 
   // ---- by sequence ----
 
-  read(sequence: number, into: StoredMsg): ReadResult {
-    return this.take(this.locate(sequence), into);
-  }
-
   /** Turns the result of a search for a record into that of a read. */
   take(result: Search, into: StoredMsg): ReadResult {
-    if (result === 'ok') fillMsg(this.segment as Segment, this.at, into);
-    return isMiss(result) ? 'cold' : result;
+    if (result !== 'ok') return isMiss(result) ? 'cold' : result;
+    fillMsg(this.segment as Segment, this.at, into);
+    return result;
   }
 
   /** Finds a live message: `segment`, `at`. */
@@ -68,16 +68,16 @@ export class Reader implements LastMatchesHost {
 
   /** The same, when the block is known. */
   locateIn(block: Block, sequence: number): Search {
-    const segment = this.core.resident(block, sequence);
+    const segment = block.resident(sequence);
     if (segment === undefined) {
       const single = block.singles?.get(sequence);
       if (single === undefined) return { need: 'record', block, sequence, filter: this.all };
-      return this.found(single, 0, sequence);
+      return this.stopAt(single, 0, sequence);
     }
     const at = segment.find(sequence);
     if (at < 0) return 'damaged';
     this.core.cache.touch(segment);
-    return this.found(segment, at, sequence);
+    return this.stopAt(segment, at, sequence);
   }
 
   /** Finds only the subject and size of a live message, for callers that scan the stream. */
@@ -85,12 +85,12 @@ export class Reader implements LastMatchesHost {
     const result = this.locateIn(block, sequence);
     if (!isMiss(result)) return result;
     const rows = this.indexes.rowsOf(block);
-    if (rows !== undefined) return this.foundRow(rows, rows.rowFrom(sequence));
+    if (rows !== undefined) return this.stopAtRow(rows, rows.rowFrom(sequence));
     return { ...result, need: block.hasIndex ? 'index' : 'segment' };
   }
 
   /** Makes this record the result. */
-  found(segment: Segment, at: number, sequence: number): 'ok' {
+  stopAt(segment: Segment, at: number, sequence: number): 'ok' {
     this.segment = segment;
     this.at = at;
     this.sequence = sequence;
@@ -98,7 +98,7 @@ export class Reader implements LastMatchesHost {
     return 'ok';
   }
 
-  private foundRow(rows: IndexRows, row: number): 'ok' {
+  private stopAtRow(rows: IndexRows, row: number): 'ok' {
     this.segment = undefined;
     this.at = row;
     this.sequence = rows.sequenceOf(row);
@@ -106,24 +106,16 @@ export class Reader implements LastMatchesHost {
     return 'ok';
   }
 
-  subject(): string {
-    const { segment, at } = this;
-    return segment === undefined ? this.rows!.subjectOf(at) : subjectOf(segment, at);
-  }
-
-  size(): number {
-    const { segment, at } = this;
-    return segment === undefined ? this.rows!.sizes[at]! : messageSizeAt(segment.view, at);
+  /** Reads what limits and tombstones need to know of the result. */
+  summarize(): FoundMsg {
+    const { found, segment, rows, at } = this;
+    found.sequence = this.sequence;
+    if (segment !== undefined) fillFound(segment, at, found);
+    else found.set(this.sequence, rows!.subjectOf(at), rows!.sizes[at]!, 0, 0);
+    return found;
   }
 
   // ---- forward ----
-
-  readNext(from: number, filters: readonly string[], into: StoredMsg): ReadResult {
-    const set = this.filterSets.of(filters);
-    const result = this.nextRecord(set.searchedTo(from), set);
-    if (!isMiss(result)) set.forgetSearch(from);
-    return this.take(result, into);
-  }
 
   /** Like `next`, but the result is `ok` only when the record is in memory. */
   nextRecord(from: number, filter: FilterSet): Search {
@@ -138,6 +130,24 @@ export class Reader implements LastMatchesHost {
 
   /** Finds the first live message from `from` on that matches. Damaged ones are passed over. */
   next(from: number, filter: FilterSet): Search {
+    return filter.all ? this.nextOfAll(from) : this.nextMatch(from, filter);
+  }
+
+  /** The same without a filter. Its result is `ok` only when the record is in memory. */
+  nextOfAll(from: number): Search {
+    const { blocks } = this.core;
+    for (let i = this.core.blockFrom(from); i < blocks.length; i++) {
+      const block = blocks[i]!;
+      for (let at = block.nextLive(from); at > 0; at = block.nextLive(at + 1)) {
+        const result = this.locateIn(block, at);
+        if (result === 'ok') return result;
+        if (isMiss(result)) return { ...result, need: 'segment' };
+      }
+    }
+    return 'none';
+  }
+
+  private nextMatch(from: number, filter: FilterSet): Search {
     const { lastSequence } = this.core;
     this.passesLeft = storeSizes.passesPerPiece;
     let result: Search = 'none';
@@ -149,7 +159,6 @@ export class Reader implements LastMatchesHost {
           : this.nextListed(at, filter, plan.sequences);
       at = plan.through + 1;
     }
-    if (filter.all) return result;
     let to = result === 'ok' ? this.sequence : lastSequence + 1;
     if (isMiss(result)) to = result.sequence;
     if (to > from) filter.noteEmpty(from, to);
@@ -171,7 +180,9 @@ export class Reader implements LastMatchesHost {
   private inIndex(miss: Miss, filter: FilterSet): Search {
     const rows = this.indexes.matches(miss.block, filter);
     const row = rows?.rowFrom(miss.sequence) ?? 0;
-    return rows?.sequenceOf(row) === miss.sequence ? this.foundRow(rows, row) : { ...miss, filter };
+    return rows?.sequenceOf(row) === miss.sequence
+      ? this.stopAtRow(rows, row)
+      : { ...miss, filter };
   }
 
   private nextInBlocks(from: number, filter: FilterSet, plan: ReadPlan): Search {
@@ -191,8 +202,8 @@ export class Reader implements LastMatchesHost {
     const { core } = this;
     let sequence = block.nextLive(from);
     while (sequence > 0) {
-      const segment = core.resident(block, sequence);
-      if (this.passesLeft <= 0 && !filter.all) return { need: 'turn', block, sequence, filter };
+      const segment = block.resident(sequence);
+      if (this.passesLeft <= 0) return { need: 'turn', block, sequence, filter };
       if (segment === undefined) return this.askIndex(block, sequence, filter, 1);
       const first = segment.indexFrom(sequence);
       let index = segment.nextMatch(first, filter);
@@ -201,7 +212,7 @@ export class Reader implements LastMatchesHost {
         if (found > block.lastSequence) return 'none';
         if (block.holds(found)) {
           core.cache.touch(segment);
-          return this.found(segment, segment.offsets[index] as number, found);
+          return this.stopAt(segment, segment.offsets[index] as number, found);
         }
         index = segment.nextMatch(index + 1, filter);
       }
@@ -222,7 +233,7 @@ export class Reader implements LastMatchesHost {
     this.passesLeft--;
     let row = step > 0 ? rows.rowFrom(from) : rows.rowFrom(from + 1) - 1;
     for (; row >= 0 && row < rows.count; row += step) {
-      if (block.holds(rows.sequenceOf(row))) return this.foundRow(rows, row);
+      if (block.holds(rows.sequenceOf(row))) return this.stopAtRow(rows, row);
     }
     return 'none';
   }
@@ -237,17 +248,12 @@ export class Reader implements LastMatchesHost {
 
   // ---- backward ----
 
-  readLast(filter: string, into: StoredMsg): ReadResult {
-    const result = this.last(filter);
-    return result === 'unknown' ? 'cold' : this.take(result, into);
-  }
-
   /** Finds the last live message that matches. `unknown`: the subjects have to be searched first (`LastMatches.search`). */
   last(filter: string): Search | 'unknown' {
     const { core } = this;
     if (core.msgs === 0) return 'none';
     if (filter !== '' && isLiteral(filter)) {
-      const entry = core.subjects.find(filter);
+      const entry = core.subjects.index.findText(filter);
       const result = entry < 0 ? 'none' : this.lastOf(entry, filter);
       return result === 'ok' && this.segment === undefined ? this.locate(this.sequence) : result;
     }
@@ -269,7 +275,7 @@ export class Reader implements LastMatchesHost {
     const upTo = Math.min(withoutLast.get(entry) ?? core.lastSequence, block?.lastSequence ?? 0);
     const result = this.lastOfUpTo(entry, subject, upTo);
     if (isMiss(result)) withoutLast.set(entry, result.sequence);
-    if (result === 'ok') core.subjects.learnLast(entry, this.sequence, this.size());
+    if (result === 'ok') core.subjects.learnLast(entry, this.sequence, this.summarize().size);
     return result;
   }
 
@@ -297,7 +303,7 @@ export class Reader implements LastMatchesHost {
   private lastIn(block: Block, upTo: number, filter: FilterSet, above: number): Search {
     let sequence = block.previousLive(upTo);
     while (sequence > above) {
-      const segment = this.core.resident(block, sequence);
+      const segment = block.resident(sequence);
       if (segment === undefined) {
         const result = this.askIndex(block, sequence, filter, -1);
         return result === 'ok' && this.sequence <= above ? 'none' : result;
@@ -308,7 +314,7 @@ export class Reader implements LastMatchesHost {
         if (found <= above) return 'none';
         if (block.holds(found)) {
           this.core.cache.touch(segment);
-          return this.found(segment, segment.offsets[index] as number, found);
+          return this.stopAt(segment, segment.offsets[index] as number, found);
         }
         index = segment.lastMatch(index - 1, filter);
       }

@@ -7,6 +7,8 @@
  * one, bit 62 a tombstone, whose sequence names the message that is gone. Bit 61 marks a stub, which only tnatsd has (stub.ts).
  */
 import { type HighwayKey, hash64, recordBytesMin, sealRecord } from '../../codec/highway-hash.ts';
+import type { FoundMsg } from '../changes/store-backend.ts';
+import type { StoredMsg } from '../stored-msg.ts';
 
 export const emptyRecordBytes = recordBytesMin;
 /** As in nats-server, a record that claims to be longer is invalid. */
@@ -22,6 +24,7 @@ const two32 = 4_294_967_296;
 export const stubBit = 0x2000_0000;
 const tombstoneBit = 0x4000_0000;
 const erasedBit = 0x8000_0000;
+const sequenceMask = stubBit - 1;
 
 export const recordKinds = { message: 0, skipped: 1, tombstone: 2 } as const;
 
@@ -70,7 +73,8 @@ export function encodeRecord(
   let to = writeSubject(buffer, at + subjectAt, subject);
   if (header !== undefined && headerSize > 0) {
     view.setUint32(to, headerSize, true);
-    to += 4 + header.copy(buffer, to + 4);
+    buffer.set(header, to + 4);
+    to += 4 + headerSize;
   }
   buffer.set(payload, to);
   sealRecord(key, buffer, at, size);
@@ -103,7 +107,7 @@ function writeSubject(buffer: Buffer, at: number, subject: string): number {
   return at + length;
 }
 
-/** Writes a tombstone or a skipped sequence: 30 bytes. */
+/** Writes a tombstone or a skipped sequence. */
 export function encodeMark(
   memory: RecordMemory,
   at: number,
@@ -112,16 +116,17 @@ export function encodeMark(
   timeHi: number,
   timeLo: number,
   key: HighwayKey,
+  size = emptyRecordBytes,
 ): void {
   const { buffer, view } = memory;
   const bit = kind === recordKinds.tombstone ? tombstoneBit : erasedBit;
-  view.setUint32(at, emptyRecordBytes, true);
+  view.setUint32(at, size, true);
   view.setUint32(at + 4, sequence >>> 0, true);
   view.setUint32(at + 8, (Math.floor(sequence / two32) | bit) >>> 0, true);
   view.setUint32(at + 12, timeLo, true);
   view.setUint32(at + 16, timeHi, true);
   view.setUint16(at + 20, 0, true);
-  sealRecord(key, buffer, at, emptyRecordBytes);
+  sealRecord(key, buffer, at, size);
 }
 
 /**
@@ -136,11 +141,7 @@ export function erasedRecord(
 ): Buffer {
   const buffer = Buffer.allocUnsafeSlow(size);
   noise.copy(buffer, subjectAt, 0, size - subjectAt - checksumBytes);
-  buffer.writeUInt32LE(size, 0);
-  buffer.writeUInt32LE(sequence >>> 0, 4);
-  buffer.writeUInt32LE((Math.floor(sequence / two32) | erasedBit) >>> 0, 8);
-  buffer.fill(0, 12, subjectAt);
-  sealRecord(key, buffer, 0, size);
+  encodeMark({ buffer, view: viewOf(buffer) }, 0, recordKinds.skipped, sequence, 0, 0, key, size);
   return buffer;
 }
 
@@ -178,7 +179,7 @@ export function kindAt(view: DataView, at: number): 0 | 1 | 2 {
 
 /** The record's sequence, without the marking bits. */
 export function sequenceAt(view: DataView, at: number): number {
-  return (view.getUint32(at + 8, true) & 0x1fff_ffff) * two32 + view.getUint32(at + 4, true);
+  return (view.getUint32(at + 8, true) & sequenceMask) * two32 + view.getUint32(at + 4, true);
 }
 
 export function timeHiAt(view: DataView, at: number): number {
@@ -222,45 +223,30 @@ export function plausibleAt(view: DataView, at: number, end: number): boolean {
 }
 
 /** Sets the offsets of `into` to the message at `at`. */
-export function fillMsg(
-  memory: RecordMemory,
-  at: number,
-  into: {
-    buffer: Buffer;
-    sequence: number;
-    timeHi: number;
-    timeLo: number;
-    subjectStart: number;
-    subjectEnd: number;
-    headerStart: number;
-    headerEnd: number;
-    payloadStart: number;
-    payloadEnd: number;
-    isStub: boolean;
-  },
-): void {
-  const { view } = memory;
+export function fillMsg({ buffer, view }: RecordMemory, at: number, into: StoredMsg): void {
   const word = view.getUint32(at, true);
-  into.buffer = memory.buffer;
-  into.sequence = sequenceAt(view, at);
-  into.isStub = isStubAt(view, at);
+  const marked = view.getUint32(at + 8, true);
+  into.buffer = buffer;
+  into.sequence = (marked & sequenceMask) * two32 + view.getUint32(at + 4, true);
+  into.isStub = (marked & stubBit) !== 0;
   into.timeHi = view.getUint32(at + 16, true);
   into.timeLo = view.getUint32(at + 12, true);
   into.subjectStart = at + subjectAt;
-  let next = at + subjectAt + view.getUint16(at + 20, true);
-  into.subjectEnd = next;
-  if (word >= headerBit) {
-    const size = view.getUint32(next, true);
-    next += 4;
-    into.headerStart = next;
-    next += size;
-    into.headerEnd = next;
-  } else {
-    into.headerStart = next;
-    into.headerEnd = next;
-  }
-  into.payloadStart = next;
+  const end = into.subjectStart + view.getUint16(at + 20, true);
+  into.subjectEnd = end;
+  into.headerStart = word >= headerBit ? end + 4 : end;
+  into.headerEnd = word >= headerBit ? end + 4 + view.getUint32(end, true) : end;
+  into.payloadStart = into.headerEnd;
   into.payloadEnd = at + (word & 0x7fff_ffff) - checksumBytes;
+}
+
+/** The same for those who need no bytes. The caller knows the sequence. */
+export function fillFound({ buffer, view }: RecordMemory, at: number, into: FoundMsg): void {
+  const start = at + subjectAt;
+  into.subject = buffer.latin1Slice(start, start + view.getUint16(at + 20, true));
+  into.size = messageSizeAt(view, at);
+  into.timeHi = view.getUint32(at + 16, true);
+  into.timeLo = view.getUint32(at + 12, true);
 }
 
 /** A view of the header block of the message at `at`; undefined without one. */

@@ -158,12 +158,8 @@ async function findLasts(core: StoreCore, loader: Loader): Promise<void> {
         const known = index.lastSequence(entry);
         if (known === 0) unknown--;
         if (isHistory) subjects.found(entry, sequence, segment.sizeOf(n));
-        else if (sequence > known) subjects.setLast(entry, sequence, segment.sizeOf(n));
+        else if (sequence > known) subjects.learnLast(entry, sequence, segment.sizeOf(n));
       }
     });
   }
-  index.forEach((entry) => {
-    const last = index.lastSequence(entry);
-    if (index.total(entry) === 1 && last > 0) subjects.begin(entry, last, subjects.lastSize(entry));
-  });
 }

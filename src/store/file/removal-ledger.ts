@@ -7,7 +7,7 @@
  */
 import { HighwayKey, hashedContent, withHash } from '../../codec/highway-hash.ts';
 import { readIfThere } from '../../platform/files/read-if-there.ts';
-import { reasonOf, stagedKinds } from '../changes/staged-queue.ts';
+import type { StagedChange } from '../changes/staged-queue.ts';
 import type { StagedStream } from '../changes/staged-stream.ts';
 import { type CommitBatch, dispensableSuffix } from '../committer.ts';
 import { ByteReader } from '../format/byte-reader.ts';
@@ -93,8 +93,9 @@ export class RemovalLedger {
     if (this.isSaving) this.addFile(batch);
     this.going = undefined;
     if (config.mayHaveStubs !== true) return;
-    const single = this.findSingle();
-    const front = this.findFront(single);
+    const changes = this.stream.queue.upTo(this.stream.queue.collected);
+    const single = this.findSingle(changes);
+    const front = this.findFront(changes, single);
     if (single.size + front.size === 0) return;
     this.going = { single, front };
     this.addNote(batch, single);
@@ -124,32 +125,23 @@ export class RemovalLedger {
     else this.isDue = true;
   }
 
-  private findSingle(): RangeSet {
-    const { head, collected, mask, kinds, sequences, subjects, reasons } = this.stream.queue;
+  private findSingle(changes: readonly StagedChange[]): RangeSet {
     const single = new RangeSet();
-    for (let number = head; number < collected; number++) {
-      const at = number & mask;
-      if (kinds[at] !== stagedKinds.remove) continue;
-      single.add(sequences[at]!);
-      this.watcher?.onRemoving(sequences[at]!, subjects[at]!, reasonOf(reasons[at]!));
+    for (const { kind, sequence, subject, reason } of changes) {
+      if (kind !== 'remove') continue;
+      single.add(sequence);
+      this.watcher?.onRemoving(sequence, subject, reason);
     }
     return single;
   }
 
   /** Cuts and purges of everything are actions, which name no messages. The result may include messages that a later batch removes. */
-  private findFront(single: RangeSet): RangeSet {
-    const { goneThrough, queue } = this.stream;
-    const front = new RangeSet();
-    let hasAction = false;
-    for (let number = queue.head; number < queue.collected; number++) {
-      const at = number & queue.mask;
-      hasAction ||= queue.kinds[at] === stagedKinds.action;
-      if (queue.kinds[at] === stagedKinds.message && queue.sequences[at]! <= goneThrough)
-        front.add(queue.sequences[at]!);
-    }
-    if (!hasAction) return new RangeSet();
+  private findFront(changes: readonly StagedChange[], single: RangeSet): RangeSet {
+    if (!changes.some(({ kind }) => kind === 'action')) return new RangeSet();
+    const { goneThrough } = this.stream;
     const all = this.liveThrough(goneThrough);
-    all.addAll(front);
+    for (const { kind, sequence } of changes)
+      if (kind === 'message' && sequence <= goneThrough) all.add(sequence);
     if (!single.hasAll(all)) this.watcher?.onCutting();
     return all;
   }

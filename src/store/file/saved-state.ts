@@ -15,7 +15,7 @@ export function gainsFromSavedState(
 ): boolean {
   const { subjects } = core;
   // The saved state has no lists of positions, and adding before subtracting would make them overflow.
-  return msgs >= changesBetweenSaves(subjects.size) && !subjects.isListedAtStart(bytes);
+  return msgs >= changesBetweenSaves(subjects.index.size) && !subjects.isListedAtStart(bytes);
 }
 
 /** A large stream writes index.db after so many changes. This keeps the cost of each change the same for any number of subjects. */

@@ -110,7 +110,7 @@ export class Searches {
     await this.loader.load(block, sequence);
   }
 
-  /** Afterwards `Reader.readNext` from the same sequence begins at the result. */
+  /** Afterwards `BlockReads.readNext` from the same sequence begins at the result. */
   async warmNext(from: number, set: FilterSet, isWanted = always): Promise<void> {
     const { reader, core } = this;
     let at = set.searchedTo(from);

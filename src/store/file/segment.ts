@@ -155,9 +155,11 @@ export class Segment implements CacheEntry {
 
   /** Where the message lies in the buffer; -1 when it is not here. */
   find(sequence: number): number {
+    const { count, firstSequence, lastSequence } = this;
+    if (sequence < firstSequence || sequence > lastSequence) return -1;
+    if (lastSequence - firstSequence + 1 === count) return this.offsets[sequence - firstSequence]!;
     const index = this.indexFrom(sequence);
-    if (index === this.count || this.sequenceOf(index) !== sequence) return -1;
-    return this.offsets[index] as number;
+    return this.sequenceOf(index) === sequence ? this.offsets[index]! : -1;
   }
 
   sizeOf(index: number): number {

@@ -21,6 +21,8 @@ export class SequenceLists {
   /** What `read` has read. */
   readonly sequences: number[] = [];
   readonly sizes: number[] = [];
+  /** The message that was looked at last, with the row that follows it. */
+  readonly seen = { sequence: 0, size: 0, next: 0 };
   /** Where `seek` has stopped: the row, the one before it with its sequence, and the number of messages before it. */
   readonly place = { row: 0, rowBefore: 0, before: 0, passed: 0 };
 
@@ -31,58 +33,58 @@ export class SequenceLists {
 
   /** The list with one more at its end. */
   append(list: number, sequence: number, bytes: number): number {
-    return this.insert(list, sequence, bytes) + 1;
-  }
-
-  /** The list with one more at its beginning. */
-  prepend(list: number, sequence: number, bytes: number): number {
-    const row = this.insert(list, sequence, bytes);
-    return list === 0 ? row + 1 : list;
-  }
-
-  /** Inserts behind the last row of `list`, which is before its first one. */
-  private insert(list: number, sequence: number, bytes: number): number {
     const { rows } = this;
     const row = rows.allocate();
+    let first = row;
+    if (list !== 0) {
+      const page = rows.open(list - 1);
+      first = page[rows.at + next]!;
+      page[rows.at + next] = row;
+    }
+    const page = rows.open(row);
+    page[rows.at + low] = sequence;
+    page[rows.at + size] = bytes;
+    page[rows.at + next] = first;
     this.count++;
-    rows.set(row, low, sequence);
-    rows.set(row, size, bytes);
-    rows.set(row, next, list === 0 ? row : rows.get(list - 1, next));
-    if (list !== 0) rows.set(list - 1, next, row);
-    return row;
+    return row + 1;
   }
 
-  /** Sequence and size of the first message of a list that has one; `before`: the sequence in front of it. */
-  firstSequence(list: number, before: number): number {
-    return this.sequenceOf(this.rows.get(list - 1, next), before);
+  /** The list with one more at its beginning, which in a ring is behind its end. */
+  prepend(list: number, sequence: number, bytes: number): number {
+    const longer = this.append(list, sequence, bytes);
+    return list === 0 ? longer : list;
   }
 
-  firstSize(list: number): number {
-    return this.rows.get(this.rows.get(list - 1, next), size);
-  }
-
-  private sequenceOf(row: number, before: number): number {
-    const lower = this.rows.get(row, low);
+  /** Sets `seen`, and returns its sequence. `before` is the sequence in front of the row. */
+  private look(row: number, before: number): number {
+    const { rows, seen } = this;
+    const page = rows.open(row);
+    const lower = page[rows.at + low]!;
     const lowerBefore = before % gapMax;
-    return before - lowerBefore + lower + (lower <= lowerBefore ? gapMax : 0);
+    seen.size = page[rows.at + size]!;
+    seen.next = page[rows.at + next]!;
+    seen.sequence = before - lowerBefore + lower + (lower <= lowerBefore ? gapMax : 0);
+    return seen.sequence;
   }
 
-  /** The list without its first message. */
-  dropFirst(list: number): number {
+  /** The list without its first message, which is `seen` then. */
+  dropFirst(list: number, before = 0): number {
     const { rows } = this;
-    const row = rows.get(list - 1, next);
-    const isOnly = row === list - 1;
-    if (!isOnly) rows.set(list - 1, next, rows.get(row, next));
+    const page = rows.open(list - 1);
+    const link = rows.at + next;
+    const row = page[link]!;
+    this.look(row, before);
+    page[link] = this.seen.next;
     rows.free(row);
     this.count--;
-    return isOnly ? 0 : list;
+    return row === list - 1 ? 0 : list;
   }
 
   drop(list: number): void {
     for (let left = list; left !== 0;) left = this.dropFirst(left);
   }
 
-  /** Fills `sequences` and `sizes`; `before` as above. */
+  /** Fills `sequences` and `sizes`. `before` is the sequence in front of the list. */
   read(list: number, before: number): void {
     const { rows, sequences, sizes } = this;
     sequences.length = 0;
@@ -92,13 +94,13 @@ export class SequenceLists {
     let at = before;
     do {
       row = rows.get(row, next);
-      at = this.sequenceOf(row, at);
+      at = this.look(row, at);
       sequences.push(at);
-      sizes.push(rows.get(row, size));
+      sizes.push(this.seen.size);
     } while (row !== list - 1);
   }
 
-  /** Returns the first sequence that is not below `from`, or 0 if there is none, and sets `place`. */
+  /** Returns the first sequence that is not below `from`, or 0 if there is none, and sets `place` and `seen`. */
   seek(list: number, before: number, from: number): number {
     const { rows, place } = this;
     place.before = before;
@@ -107,7 +109,7 @@ export class SequenceLists {
     place.rowBefore = list - 1;
     do {
       place.row = rows.get(place.rowBefore, next);
-      const sequence = this.sequenceOf(place.row, place.before);
+      const sequence = this.look(place.row, place.before);
       if (sequence >= from) return sequence;
       place.before = sequence;
       place.rowBefore = place.row;
@@ -116,15 +118,10 @@ export class SequenceLists {
     return 0;
   }
 
-  /** The size of the message that `seek` has found. */
-  foundSize(): number {
-    return this.rows.get(this.place.row, size);
-  }
-
   /** The sequence behind the one that `seek` has found, or 0 at the end of the list. */
   behindFound(list: number, found: number): number {
     const { row } = this.place;
-    return row === list - 1 ? 0 : this.sequenceOf(this.rows.get(row, next), found);
+    return row === list - 1 ? 0 : this.look(this.rows.get(row, next), found);
   }
 
   /** The list without the message that `seek` has found. */
@@ -137,7 +134,7 @@ export class SequenceLists {
   /** The list with one more at its place in the order. */
   add(list: number, before: number, sequence: number, bytes: number): number {
     if (this.seek(list, before, sequence) === 0) return this.append(list, sequence, bytes);
-    this.insert(this.place.rowBefore + 1, sequence, bytes);
+    this.append(this.place.rowBefore + 1, sequence, bytes);
     return list;
   }
 }

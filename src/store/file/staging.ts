@@ -1,28 +1,20 @@
 /**
- * Hot: what is staged and not applied yet. The bytes of the records go to the end of the block, their meaning into a
- * ring. Budget of `stage`: one copy of the message and one checksum, no object.
+ * Hot: what is staged and not applied yet. The bytes of the records go to the end of the block, their meaning into the
+ * queue. Budget of `stage`: one copy of the message and one checksum, no object.
  *
  * There are two last sequences: `lastGiven` is never used again, even if its commit failed; `lastRecord` is the last
  * one that has a record, staged or applied.
  */
 
 import { InvariantError } from '../../base/invariant.ts';
-import { removalFlags, type StagedQueue, stagedKinds } from '../changes/staged-queue.ts';
+import type { StagedChange, StagedQueue } from '../changes/staged-queue.ts';
 import type { StagedStream } from '../changes/staged-stream.ts';
-import type { FoundMsg, SearchResult } from '../changes/store-backend.ts';
 import type { CommitBatch } from '../committer.ts';
-import { isDeleteMarker } from '../delete-marker.ts';
-import type { NewMsg, RemovalReason } from '../stream-store.ts';
-import type { AppliedBlocks } from './applied-blocks.ts';
+import type { NewMsg } from '../stream-store.ts';
 import type { Block } from './block.ts';
-import { isMiss, type Miss, type Search } from './miss.ts';
-import type { Reader } from './reader.ts';
 import {
   emptyRecordBytes,
-  encodeMark,
   encodeRecord,
-  erasedRecord,
-  headerOf,
   recordKinds,
   recordSize,
   stubPayloadBytes,
@@ -34,18 +26,6 @@ import type { StoreCore } from './store-core.ts';
 import { messageSizeOf } from './stub.ts';
 import type { Tail } from './tail.ts';
 
-export interface StagingParts {
-  readonly core: StoreCore;
-  readonly reader: Reader;
-  readonly applied: AppliedBlocks;
-  readonly stream: StagedStream<Segment>;
-  readonly tail: Tail;
-  /** As `Remains.onErasing`. */
-  onErasing(block: Block, sequence: number, isOverwritten: boolean): void;
-  /** A message expires that leaves a marker if it is the last of its subject. */
-  onExpiring(subject: string): void;
-}
-
 export class Staging {
   readonly stream: StagedStream<Segment>;
   readonly queue: StagedQueue<Segment>;
@@ -53,27 +33,18 @@ export class Staging {
   lastRecord: number;
   lastHi: number;
   lastLo: number;
-  /** The total size of the staged records. */
-  bytes = 0;
-  /** The size of the message that was staged last. */
-  lastSize = 0;
   /** The size of the messages in the last block, while that is one of stubs. */
   private stubbedBytes = 0;
   /** Extra writes that must be in the same batch as an action, by the action's number in the queue. */
   private others: { readonly place: number; readonly collect: (batch: CommitBatch) => void }[] = [];
   private readonly core: StoreCore;
-  private readonly reader: Reader;
   private readonly tail: Tail;
-  private readonly parts: StagingParts;
 
-  constructor(parts: StagingParts) {
-    const { core } = parts;
-    this.parts = parts;
+  constructor(core: StoreCore, stream: StagedStream<Segment>, tail: Tail) {
     this.core = core;
-    this.reader = parts.reader;
-    this.tail = parts.tail;
-    this.stream = parts.stream;
-    this.queue = parts.stream.queue;
+    this.tail = tail;
+    this.stream = stream;
+    this.queue = stream.queue;
     this.lastGiven = core.lastSequence;
     this.lastRecord = core.lastSequence;
     this.lastHi = core.lastHi;
@@ -82,47 +53,36 @@ export class Staging {
 
   // ---- messages ----
 
-  stage(msg: NewMsg): number {
+  stage(msg: NewMsg): StagedChange {
     const sequence = msg.sequence > 0 ? msg.sequence : this.lastGiven + 1;
     if (sequence <= this.lastRecord) throw new RangeError(`sequence ${sequence} was given before`);
     try {
-      this.append(msg, sequence);
+      return this.append(msg, sequence);
     } catch (cause) {
       // Closing the publisher's connection would not do: the block may have a record that nothing knows of.
       throw new InvariantError('a message is staged whole', { cause });
     }
-    return sequence;
   }
 
-  private append(msg: NewMsg, sequence: number): void {
-    const { queue, tail } = this;
-    const { subject, header, payload } = msg;
-    const size = recordSize(
-      subject.length,
-      header === undefined ? 0 : header.length,
-      payload.length,
-    );
+  private append(msg: NewMsg, sequence: number): StagedChange {
+    const { tail } = this;
+    const size = recordSize(msg.subject.length, msg.header?.length ?? 0, msg.payload.length);
     const isStub = msg.isStub === true;
     const counted = isStub ? messageSizeOf(msg) : size;
     if (isStub || tail.block.isOffloaded === true) this.keepStubsApart(msg, counted);
-    const segment = tail.reserve(size, this.lastRecord, sequence);
-    const at = segment.used;
-    if (isStub) segment.block.isOffloaded = true;
-    encodeRecord(segment, at, size, sequence, msg, segment.block.key);
+    const at = tail.take(size, this.lastRecord, sequence);
+    const { segment, block } = tail;
+    if (isStub) block.isOffloaded = true;
+    encodeRecord(segment, at, size, sequence, msg, tail.key);
     segment.addMessage(at, sequence);
-    tail.added(size);
-    const slot = this.stream.pushMessage(sequence, subject, counted, segment, msg.apart === true);
-    queue.ats[slot] = at;
-    queue.his[slot] = msg.timeHi;
-    queue.los[slot] = msg.timeLo;
-    queue.expires[slot] = msg.expiresSeconds;
-    queue.scheduleHis[slot] = msg.scheduleHi;
-    queue.scheduleLos[slot] = msg.scheduleLo;
+    const change = this.stream.pushMessage(msg, sequence, counted);
+    change.place = segment;
+    change.at = at;
+    change.recordBytes = size;
     this.given(sequence);
     this.lastHi = msg.timeHi;
     this.lastLo = msg.timeLo;
-    this.bytes += counted;
-    this.lastSize = counted;
+    return change;
   }
 
   /**
@@ -151,78 +111,31 @@ export class Staging {
       this.lastHi = timeHi;
       this.lastLo = timeLo;
     }
-    const segment = this.mark(recordKinds.skipped, through, this.lastHi, this.lastLo);
-    this.stream.pushSkip(through, this.lastHi, this.lastLo, segment);
+    const { lastHi, lastLo } = this;
+    this.mark(this.stream.pushSkip(through, lastHi, lastLo), lastHi, lastLo, recordKinds.skipped);
     this.given(through);
   }
 
   /** A tombstone that keeps the last sequence, in a block that may stay without messages. */
   position(sequence: number, hi: number, lo: number): void {
-    this.stream.pushSkip(sequence, hi, lo, this.tombstone(sequence, hi, lo));
+    this.mark(this.stream.pushSkip(sequence, hi, lo), hi, lo);
     if (sequence > this.lastRecord) this.given(sequence);
   }
 
-  private tombstone(sequence: number, hi: number, lo: number): Segment {
-    const hasTime = hi !== 0 || lo !== 0;
-    const { tombstone } = recordKinds;
-    return this.mark(tombstone, sequence, hasTime ? hi : zeroTimeHi, hasTime ? lo : zeroTimeLo);
-  }
-
-  private mark(kind: 1 | 2, sequence: number, hi: number, lo: number): Segment {
-    const { tail } = this;
-    const segment = tail.reserve(
-      emptyRecordBytes,
-      this.lastRecord,
-      Math.max(sequence, this.lastRecord) + 1,
-    );
-    encodeMark(segment, segment.used, kind, sequence, hi, lo, segment.block.key);
-    if (kind === recordKinds.tombstone) tail.noteTombstone(sequence);
-    tail.added(emptyRecordBytes);
-    this.bytes += emptyRecordBytes;
-    return segment;
-  }
-
-  // ---- removals ----
-
-  /** As `Removals.removeFound`. */
-  removeFound(found: FoundMsg, reason: RemovalReason, flags = 0): void {
-    const mark = this.isNoted(reason) ? undefined : this.tombstoneOf(found);
-    this.stream.pushRemoval(found, reason, flags, mark);
-  }
-
-  /** After a crash, the tombstone of the last message tells the stream's last time. */
-  private tombstoneOf({ sequence, timeHi, timeLo }: FoundMsg): Segment {
-    if (sequence === this.lastRecord) return this.tombstone(sequence, this.lastHi, this.lastLo);
-    return this.tombstone(sequence, timeHi, timeLo);
-  }
-
-  /** As in nats-server, these have no tombstone. The journal records them instead (gone-keeper.ts). */
-  private isNoted(reason: RemovalReason): boolean {
-    if (reason === 'limit') return true;
-    return reason === 'age' && this.core.config.subjectDeleteMarkerTtlNs <= 0n;
-  }
-
-  /** As `Removals.remove`. */
-  remove(sequence: number, reason: RemovalReason, erase: boolean): SearchResult {
-    const { reader, stream } = this;
-    const needsRecord = erase || reason === 'age' || reason === 'ttl';
-    const located = this.locate(sequence);
-    const result = this.parts.applied.take(
-      isMiss(located) && !needsRecord ? this.askIndex(located) : located,
-    );
-    if (result !== 'ok') return result;
-    const { segment, at } = reader;
-    if (segment === undefined) {
-      this.removeFound(stream.found, reason);
-      return 'ok';
-    }
-    const marker = this.wantsMarker(reason, segment, at) ? removalFlags.leavesMarker : 0;
-    if (marker !== 0) this.parts.onExpiring(stream.found.subject);
-    const isOverwritten = erase && this.eraseInPlace(segment, at, stream.found);
-    if (erase && !isOverwritten) this.close(segment.block);
-    this.removeFound(stream.found, reason, marker | (erase ? removalFlags.erases : 0));
-    if (erase) this.parts.onErasing(segment.block, sequence, isOverwritten);
-    return 'ok';
+  /** Gives a change a record that names its sequence. A tombstone without a time has the one that nats-server writes then. */
+  mark(
+    change: StagedChange<Segment>,
+    hi: number,
+    lo: number,
+    kind: 1 | 2 = recordKinds.tombstone,
+  ): void {
+    const isUnset = hi === 0 && lo === 0 && kind === recordKinds.tombstone;
+    const { tail, lastRecord } = this;
+    if (isUnset) tail.addMark(kind, change.sequence, zeroTimeHi, zeroTimeLo, lastRecord);
+    else tail.addMark(kind, change.sequence, hi, lo, lastRecord);
+    change.place = tail.segment;
+    change.recordBytes = emptyRecordBytes;
+    this.stream.stagedBytes += emptyRecordBytes;
   }
 
   /** The block that is being written to can be neither rewritten nor deleted. */
@@ -236,44 +149,6 @@ export class Staging {
     this.close(core.blocks[core.blockFrom(through)]);
     const isLast = through === this.lastRecord;
     this.position(through, isLast ? this.lastHi : 0, isLast ? this.lastLo : 0);
-  }
-
-  /** Finds a message that is stored, or staged only. */
-  private locate(sequence: number): Search {
-    if (sequence <= this.core.lastSequence) return this.reader.locate(sequence);
-    const at = this.queue.slotOf(sequence);
-    if (at < 0) return 'none';
-    return this.reader.found(this.queue.segments[at]!, this.queue.ats[at]!, sequence);
-  }
-
-  /** One record of a plain block costs less to read than its index. In a compressed block it costs more. */
-  private askIndex(miss: Miss): Search {
-    const { reader } = this;
-    const { block, sequence } = miss;
-    const isCheaper = block.fileSize >= 0 || reader.indexes.rowsOf(block) !== undefined;
-    return isCheaper ? reader.describe(block, sequence) : miss;
-  }
-
-  /** The last message of a subject leaves a marker when it expires, unless it is a marker itself. */
-  private wantsMarker(reason: RemovalReason, segment: Segment, at: number): boolean {
-    if (reason !== 'age' && reason !== 'ttl') return false;
-    if (this.core.config.subjectDeleteMarkerTtlNs <= 0n) return false;
-    return !isDeleteMarker(headerOf(segment, at));
-  }
-
-  /**
-   * Returns false if the record has no fixed place in the file, or the journal has no room for so much. Then the block has
-   * to be written anew when the message is gone.
-   */
-  private eraseInPlace(segment: Segment, at: number, { sequence, size }: FoundMsg): boolean {
-    const { block } = segment;
-    const { committer, random } = this.core.parts;
-    const isMoving = block.swapping !== undefined || block.unsettled;
-    const isPlain = block.fileSize < 0 && this.core.config.mayHaveStubs !== true;
-    if (!isPlain || isMoving || committer.refusal !== undefined) return false;
-    const bytes = erasedRecord(size, sequence, random.bytes(size), block.key);
-    this.tail.overwrite(block, segment.start + at, bytes);
-    return true;
   }
 
   // ---- actions ----
@@ -302,21 +177,10 @@ export class Staging {
     return this.stream.purgeAll(through, () => run(number, through));
   }
 
-  // ---- the end of staging ----
-
-  /** Hot. The change in the slot is about to be applied. */
-  onLeaving(at: number): void {
-    const { queue } = this;
-    this.stream.onLeaving(at);
-    if (queue.kinds[at] === stagedKinds.message) this.bytes -= queue.sizes[at]!;
-    else if (queue.segments[at] !== undefined) this.bytes -= emptyRecordBytes;
-  }
-
   /** Nothing of what was staged will be applied. */
   onDropped(): void {
     const { core } = this;
     this.others = [];
-    this.bytes = 0;
     this.lastRecord = core.lastSequence;
     this.lastHi = core.lastHi;
     this.lastLo = core.lastLo;

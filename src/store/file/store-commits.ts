@@ -1,6 +1,5 @@
 /** Hot: the file store's part in a commit. It hands over what is staged, and applies that in order when it is durable. */
 
-import { stagedKinds } from '../changes/staged-queue.ts';
 import type { StreamChanges } from '../changes/stream-changes.ts';
 import type { CommitBatch, CommitParticipant } from '../committer.ts';
 import { storeSizes } from '../sizes.ts';
@@ -39,7 +38,6 @@ export interface StoreCommitsParts extends HeadReaderParts {
 export class StoreCommits implements CommitParticipant {
   readonly head: HeadReader;
   private readonly parts: StoreCommitsParts;
-  private enlisted = false;
 
   constructor(parts: StoreCommitsParts) {
     this.parts = parts;
@@ -50,19 +48,12 @@ export class StoreCommits implements CommitParticipant {
     return this.parts.tail.uncollected;
   }
 
-  enlist(): void {
-    if (this.enlisted) return;
-    this.enlisted = true;
-    this.parts.core.parts.committer.enlist(this);
-  }
-
   collect(batch: CommitBatch): void {
     const { core, staging, tail, markers, changes, keyFiles, gone, unfinished } = this.parts;
     const { queue } = staging;
     if (markers.beforeBatch()) queue.together = queue.tail;
-    this.enlisted = false;
     changes.onCollect();
-    queue.collected = queue.cut(batchSizeFor(queue.length));
+    queue.collect(batchSizeFor(queue.length));
     for (const { path, bytes } of keyFiles.splice(0)) batch.replace(path, bytes);
     // A stream that has only ever had one block has no index.
     if (core.highestBlock > 1) core.openNote.collect(batch);
@@ -71,18 +62,14 @@ export class StoreCommits implements CommitParticipant {
     this.parts.lineage.collect(batch);
     unfinished.collect(batch, changes.unfinished());
     staging.collectOthers(batch);
-    if (queue.collected === queue.tail) tail.collect(batch);
-    else {
-      tail.collect(batch, queue.segments[queue.collected & queue.mask]);
-      this.enlist();
-    }
+    tail.collect(batch, queue.collected < queue.tail ? queue.at(queue.collected).place : undefined);
   }
 
   onCommitted(): void {
     const { staging, applier, tail, changes, markers, life, indexer, maintenance } = this.parts;
     tail.committed();
     changes.onCommitted();
-    this.applyCollected();
+    staging.stream.applyCollected(applier, this.parts.core);
     this.parts.ledger.onCommitted();
     this.parts.lineage.onCommitted();
     if (applier.limitedBytes > 0) this.head.follow(applier.limitedBytes);
@@ -93,34 +80,6 @@ export class StoreCommits implements CommitParticipant {
     if (tail.block.file.sealed) tail.roll(staging.lastRecord);
     indexer.onCommitted();
     maintenance.wake();
-  }
-
-  private applyCollected(): void {
-    const { core, staging, applier } = this.parts;
-    const { queue } = staging;
-    const end = queue.collected;
-    core.listener.onApplying?.(true);
-    while (queue.head < end) {
-      const at = queue.head & queue.mask;
-      staging.onLeaving(at);
-      switch (queue.kinds[at]) {
-        case stagedKinds.message:
-          applier.message(queue, at);
-          break;
-        case stagedKinds.skip:
-          applier.skip(queue, at);
-          break;
-        case stagedKinds.remove:
-          applier.remove(queue, at);
-          break;
-        default:
-          core.listener.onApplying?.(false);
-          queue.actions[at]?.run();
-          core.listener.onApplying?.(true);
-      }
-      queue.shift();
-    }
-    core.listener.onApplying?.(false);
   }
 
   announce(): void {

@@ -16,7 +16,6 @@ import { DeletionGuard } from './deletion-guard.ts';
 import type { LengthSums } from './length-sums.ts';
 import { OpenNote } from './open-note.ts';
 import type { SavedState } from './saved-state.ts';
-import type { Segment } from './segment.ts';
 import type { FileStoreParts } from './store-parts.ts';
 import { SubjectTable } from './subject-table.ts';
 import { TimedMessages } from './timed-messages.ts';
@@ -215,34 +214,21 @@ export class StoreCore {
     return undefined;
   }
 
+  /** The first block that has a live message from a sequence on. */
+  blockWithLive(from: number): Block | undefined {
+    const { blocks } = this;
+    let i = this.blockFrom(from);
+    while (i < blocks.length && blocks[i]!.nextLive(from) === 0) i++;
+    return blocks[i];
+  }
+
   /** The first live sequence from the given one on; 0 when there is none. */
   nextLive(from: number): number {
-    for (let i = this.blockFrom(from); i < this.blocks.length; i++) {
-      const sequence = this.blocks[i]!.nextLive(from);
-      if (sequence > 0) return sequence;
-    }
-    return 0;
+    return this.blockWithLive(from)?.nextLive(from) ?? 0;
   }
 
   /** Index of the first block whose number is not below the given one. */
   blockNumbered(number: number): number {
     return firstWhere(this.blocks, (block) => block.number >= number);
-  }
-
-  /** The segment of the block that has the message, if it is in memory. */
-  resident(block: Block, sequence: number): Segment | undefined {
-    if (!block.covers(sequence)) return undefined;
-    return block.segments[block.segmentOf(sequence)];
-  }
-
-  /** Sets the time of a block's first message if that needs no disk read. Returns false if it is still unknown. */
-  settleFirstTime(block: Block): boolean {
-    if (block.msgs === 0 || block.firstHi !== 0 || block.firstLo !== 0) return true;
-    const segment = this.resident(block, block.firstSequence);
-    const at = segment?.find(block.firstSequence) ?? -1;
-    if (segment === undefined || at < 0) return false;
-    block.firstLo = segment.view.getUint32(at + 12, true);
-    block.firstHi = segment.view.getUint32(at + 16, true);
-    return true;
   }
 }

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from '../../base/test-support/fast-check.ts';
 import { plainConfig } from '../test-support/plain-config.ts';
+import { setFields } from '../test-support/set-fields.ts';
 import { SubjectTable } from './subject-table.ts';
 
 interface Message {
@@ -48,7 +49,7 @@ function check(table: SubjectTable, name: string, there: readonly Message[]): vo
     [...known.sizes],
     there.map((one) => one.size),
   );
-  assert.deepEqual([table.firstSize(entry), table.lastSize(entry)], [first.size, last.size]);
+  assert.deepEqual([table.firstSize(entry), index.read(entry).lastSize], [first.size, last.size]);
   for (const at of [0, ...sequences.flatMap((one) => [one - 1, one, one + 1])]) {
     assert.equal(table.nextOf(entry, at), sequences.find((one) => one >= at) ?? 0);
     assert.equal(table.lastOf(entry, at), sequences.findLast((one) => one <= at) ?? 0);
@@ -68,7 +69,7 @@ test('of a subject with few messages each is known, whichever come and go', asyn
       const messages = there[step.subject] as Message[];
       sequence += step.gap;
       const size = 22 + (sequence % 1000);
-      table.add(Buffer.from(name), 0, name.length, 1, sequence, size);
+      table.add(name, 1, sequence, size);
       messages.push({ sequence, size });
       check(table, name, messages);
       const [gone] = messages.splice(step.goes < 0 ? messages.length : step.goes, 1);
@@ -93,7 +94,7 @@ test('a recovery finds the messages of a subject in any order', async () => {
     const table = new SubjectTable(1, { config: plainConfig });
     for (const [i, sequence] of list.entries()) {
       const entry = table.index.ensureText('a');
-      table.index.setTotal(entry, i + 1);
+      setFields(table.index, entry, { total: i + 1 });
       table.found(entry, sequence, 1 + (sequence % 100));
     }
     const there = list.map((sequence) => ({ sequence, size: 1 + (sequence % 100) }));

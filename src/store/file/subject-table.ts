@@ -10,16 +10,15 @@
  * First and last block are hints, as in index.db: not above the real first, not below the real last.
  */
 
-import { SubjectIndex } from '../format/subject-index.ts';
+import { SubjectIndex, type SubjectRow } from '../format/subject-index.ts';
 import { storeSizes } from '../sizes.ts';
 import type { StoreConfig } from '../stream-store.ts';
 import { gapMax, SequenceLists } from './sequence-lists.ts';
 import type { SubjectTally } from './subject-tally.ts';
 
-/** The index keeps these with a subject: sizes of the first and last record (0: not known), and the list of those between. */
-const own = { firstSize: 0, lastSize: 1, between: 2 } as const;
-/** A value of `between`. A list is stored as its number plus 1. */
+/** `between` in the row of a subject that is not known. Otherwise it is the list plus 1. A size of 0 is not known either. */
 const notKnown = 0;
+const emptyList = 1;
 
 /** Stands for the sequence of a message that is not known to be the first or the last one. */
 const unnamed = -1;
@@ -43,12 +42,8 @@ export class SubjectTable {
   tally: SubjectTally | undefined = undefined;
 
   constructor(seed: number, stream: { readonly config: StoreConfig }) {
-    this.index = new SubjectIndex(seed, 3);
+    this.index = new SubjectIndex(seed, 'long');
     this.stream = stream;
-  }
-
-  get size(): number {
-    return this.index.size;
   }
 
   /** Whether the stream keeps so few messages per subject that it pays to list them all. */
@@ -80,23 +75,12 @@ export class SubjectTable {
   // ---- what is known of a subject ----
 
   isKnown(entry: number): boolean {
-    return this.index.own(entry, own.between) !== notKnown;
+    return this.index.read(entry).between !== notKnown;
   }
 
-  /** Sizes of the first and last record; 0: not known. */
+  /** The size of the first record; 0: not known. */
   firstSize(entry: number): number {
-    return this.index.own(entry, own.firstSize);
-  }
-
-  lastSize(entry: number): number {
-    return this.index.own(entry, own.lastSize);
-  }
-
-  /** `size` 0: not known. */
-  setFirst(entry: number, sequence: number, size: number): void {
-    this.index.setFirstSequence(entry, sequence);
-    this.index.setOwn(entry, own.firstSize, size);
-    if (this.floors.size > 0) this.floors.delete(entry);
+    return this.index.read(entry).firstSize;
   }
 
   /** Of a subject whose first message is not known: the sequence at which a search for it may begin, or 0. */
@@ -109,135 +93,83 @@ export class SubjectTable {
     this.floors.set(entry, sequence);
   }
 
-  setLast(entry: number, sequence: number, size: number): void {
-    this.index.setLastSequence(entry, sequence);
-    this.index.setOwn(entry, own.lastSize, size);
-    if (this.withoutLast.size > 0) this.withoutLast.delete(entry);
-  }
-
-  /** The last message was looked for and found. */
-  learnLast(entry: number, sequence: number, size: number): void {
-    const { index } = this;
-    if (index.isWatched) index.changing(entry);
-    this.setLast(entry, sequence, size);
-    if (index.isWatched) index.changed(entry);
-  }
-
-  private list(entry: number): number {
-    return this.index.own(entry, own.between) - 1;
-  }
-
-  private setList(entry: number, list: number): void {
-    this.index.setOwn(entry, own.between, list + 1);
-  }
-
-  /** Forgets the list of messages between the first and the last one. */
-  forget(entry: number): void {
-    if (!this.isKnown(entry)) return;
-    this.lists.drop(this.list(entry));
-    this.index.setOwn(entry, own.between, notKnown);
-  }
-
   /** All messages of a known subject, ascending, with their sizes; both valid until the next question. */
-  messages(entry: number): {
-    readonly sequences: readonly number[];
-    readonly sizes: readonly number[];
-  } {
-    const { index, lists } = this;
-    const first = index.firstSequence(entry);
-    const last = index.lastSequence(entry);
-    lists.read(this.list(entry), first);
-    lists.sequences.unshift(first);
-    lists.sizes.unshift(this.firstSize(entry));
-    if (last === first) return lists;
-    lists.sequences.push(last);
-    lists.sizes.push(this.lastSize(entry));
+  messages(entry: number): Readonly<Record<'sequences' | 'sizes', readonly number[]>> {
+    const { lists } = this;
+    const row = this.index.read(entry);
+    lists.read(row.between - 1, row.firstSequence);
+    lists.sequences.unshift(row.firstSequence);
+    lists.sizes.unshift(row.firstSize);
+    if (row.lastSequence === row.firstSequence) return lists;
+    lists.sequences.push(row.lastSequence);
+    lists.sizes.push(row.lastSize);
     return lists;
+  }
+
+  /** As `SequenceLists.seek`, among the messages between the first and the last one. */
+  private seek(row: Readonly<SubjectRow>, from: number): number {
+    return this.lists.seek(row.between - 1, row.firstSequence, from);
   }
 
   /** The first message of a known subject from a sequence on; 0: there is none. */
   nextOf(entry: number, from: number): number {
-    const first = this.index.firstSequence(entry);
-    if (first >= from) return first;
-    const last = this.index.lastSequence(entry);
-    if (last < from) return 0;
-    return this.lists.seek(this.list(entry), first, from) || last;
+    const row = this.index.read(entry);
+    if (row.firstSequence >= from) return row.firstSequence;
+    return row.lastSequence < from ? 0 : this.seek(row, from) || row.lastSequence;
   }
 
-  /** The size of a subject's first message, or of any message of a known subject; 0 if it has to be read. */
+  /** The size of a message of a known subject; 0 if it has to be read. */
   sizeOf(entry: number, sequence: number): number {
-    const { index, lists } = this;
-    const first = index.firstSequence(entry);
-    if (sequence === first) return this.firstSize(entry);
-    if (sequence === index.lastSequence(entry)) return this.lastSize(entry);
-    const found = lists.seek(this.list(entry), first, sequence);
-    return found > 0 && found === sequence ? lists.foundSize() : 0;
+    const row = this.index.read(entry);
+    if (sequence === row.firstSequence) return row.firstSize;
+    if (sequence === row.lastSequence) return row.lastSize;
+    return sequence > 0 && this.seek(row, sequence) === sequence ? this.lists.seen.size : 0;
   }
 
   /** The last message of a known subject up to a sequence; 0: there is none. */
   lastOf(entry: number, upTo: number): number {
-    const last = this.index.lastSequence(entry);
-    if (last <= upTo) return last;
-    const first = this.index.firstSequence(entry);
-    if (first > upTo) return 0;
-    this.lists.seek(this.list(entry), first, upTo + 1);
+    const row = this.index.read(entry);
+    if (row.lastSequence <= upTo) return row.lastSequence;
+    if (row.firstSequence > upTo) return 0;
+    this.seek(row, upTo + 1);
     return this.lists.place.before;
   }
 
   /** Messages of a known subject from a sequence on. */
   countFrom(entry: number, from: number): number {
-    const { index, lists } = this;
-    const first = index.firstSequence(entry);
-    if (first >= from) return index.total(entry);
-    if (index.lastSequence(entry) < from) return 0;
-    lists.seek(this.list(entry), first, from);
-    return index.total(entry) - 1 - lists.place.passed;
+    const row = this.index.read(entry);
+    if (row.firstSequence >= from) return row.total;
+    if (row.lastSequence < from) return 0;
+    this.seek(row, from);
+    return row.total - 1 - this.lists.place.passed;
   }
 
   // ---- messages come ----
 
   /** Adds the newest message of the stream. */
-  add(
-    buffer: Buffer,
-    start: number,
-    end: number,
-    block: number,
-    sequence: number,
-    size: number,
-  ): number {
-    const { index } = this;
-    const entry = index.ensure(buffer, start, end);
-    const total = index.total(entry);
-    if (index.isWatched && total > 0) index.changing(entry);
-    index.setTotal(entry, total + 1);
-    this.tally?.onAdded(entry);
-    if (total === 0) {
-      index.setFirstBlock(entry, block);
-      index.setLastBlock(entry, block);
-      this.begin(entry, sequence, size);
-    } else {
-      if (block > index.lastBlock(entry)) index.setLastBlock(entry, block);
-      if (this.isKnown(entry)) this.keepLast(entry, sequence, total);
-      this.setLast(entry, sequence, size);
+  add(subject: string, block: number, sequence: number, size: number): void {
+    const row = this.index.edit(this.index.ensureText(subject));
+    this.tally?.onAdded(row.entry);
+    if (row.total === 0) {
+      row.firstBlock = block;
+      setOnly(row, sequence, size);
+    } else this.addLast(row, sequence, size);
+    row.total++;
+    row.lastBlock = Math.max(row.lastBlock, block);
+    this.save(row);
+  }
+
+  /** The message that was the last one goes to the list of those in between. */
+  private addLast(row: SubjectRow, sequence: number, size: number): void {
+    if (row.between !== notKnown) {
+      const hasTwo = row.firstSequence !== row.lastSequence;
+      if (sequence - row.lastSequence >= gapMax || (hasTwo && this.isTooMuch(row.total)))
+        this.forget(row);
+      else if (hasTwo)
+        row.between = this.lists.append(row.between - 1, row.lastSequence, row.lastSize) + 1;
     }
-    if (index.isWatched) index.changed(entry);
-    return entry;
-  }
-
-  /** Records the first and only message of a subject. */
-  begin(entry: number, sequence: number, size: number): void {
-    this.setFirst(entry, sequence, size);
-    this.setLast(entry, sequence, size);
-    this.setList(entry, 0);
-  }
-
-  /** Moves the last message to the list of those in between, because `next` becomes the last. */
-  private keepLast(entry: number, next: number, total: number): void {
-    const last = this.index.lastSequence(entry);
-    if (next - last >= gapMax) this.forget(entry);
-    else if (total === 1) return;
-    else if (this.isTooMuch(total)) this.forget(entry);
-    else this.setList(entry, this.lists.append(this.list(entry), last, this.lastSize(entry)));
+    row.lastSequence = sequence;
+    row.lastSize = size;
   }
 
   isTooMuch(total: number): boolean {
@@ -247,16 +179,38 @@ export class SubjectTable {
     return total > listedMax || this.lists.count >= storeSizes.listedPerStream;
   }
 
+  /** Forgets the list of messages between the first and the last one. */
+  private forget(row: SubjectRow): void {
+    if (row.between > emptyList) this.lists.drop(row.between - 1);
+    row.between = notKnown;
+  }
+
+  /** An end of a subject that is known needs no search. */
+  private save(row: SubjectRow): void {
+    if (this.floors.size > 0 && row.firstSequence > 0) this.floors.delete(row.entry);
+    if (this.withoutLast.size > 0 && row.lastSequence > 0) this.withoutLast.delete(row.entry);
+    this.index.save(row);
+  }
+
+  /** The last message was looked for and found. */
+  learnLast(entry: number, sequence: number, size: number): void {
+    const row = this.index.edit(entry);
+    row.lastSequence = sequence;
+    row.lastSize = size;
+    knowIfFew(row);
+    this.save(row);
+  }
+
   /** Counts a message in while the stream is rebuilt. Blocks come from the last to the first, and after those of a saved state. */
   recover(entry: number, block: number, sequence: number, size: number): void {
-    const { index } = this;
-    const total = index.total(entry);
-    index.setTotal(entry, total + 1);
+    const row = this.index.edit(entry);
+    const isNew = row.total++ === 0;
     if (this.floors.size > 0) this.floors.delete(entry);
-    if (total === 0 || block < index.firstBlock(entry)) index.setFirstBlock(entry, block);
-    if (block > index.lastBlock(entry)) index.setLastBlock(entry, block);
-    if (total > 0 && index.lastSequence(entry) === 0) this.setLast(entry, sequence, size);
-    else this.found(entry, sequence, size);
+    if (isNew || block < row.firstBlock) row.firstBlock = block;
+    row.lastBlock = Math.max(row.lastBlock, block);
+    if (!isNew && row.lastSequence === 0) this.addLast(row, sequence, size);
+    else this.insert(row, sequence, size);
+    this.save(row);
   }
 
   /**
@@ -264,54 +218,60 @@ export class SubjectTable {
    * messages was found exactly once.
    */
   found(entry: number, sequence: number, size: number): void {
-    const { index, lists } = this;
-    const first = index.firstSequence(entry);
-    const last = index.lastSequence(entry);
-    if (last === 0) {
-      this.begin(entry, sequence, size);
-      return;
-    }
-    const isFar = sequence - last >= gapMax || first - sequence >= gapMax;
-    if (isFar || this.isTooMuch(index.total(entry))) this.forget(entry);
-    const listed = this.isKnown(entry) && first !== last;
-    if (sequence > last) {
-      if (listed) this.setList(entry, lists.append(this.list(entry), last, this.lastSize(entry)));
-      this.setLast(entry, sequence, size);
-    } else if (sequence < first) {
-      if (listed)
-        this.setList(entry, lists.prepend(this.list(entry), first, this.firstSize(entry)));
-      this.setFirst(entry, sequence, size);
-    } else if (listed) this.setList(entry, lists.add(this.list(entry), first, sequence, size));
+    const row = this.index.edit(entry);
+    this.insert(row, sequence, size);
+    this.save(row);
+  }
+
+  private insert(row: SubjectRow, sequence: number, size: number): void {
+    const { lists } = this;
+    const { firstSequence: first, lastSequence: last } = row;
+    if (first - sequence >= gapMax || this.isTooMuch(row.total)) this.forget(row);
+    const list = row.between - 1;
+    const isListed = row.between !== notKnown && first !== last;
+    if (last === 0) setOnly(row, sequence, size);
+    else if (sequence > last) this.addLast(row, sequence, size);
+    else if (sequence < first) {
+      if (isListed) row.between = lists.prepend(list, first, row.firstSize) + 1;
+      row.firstSequence = sequence;
+      row.firstSize = size;
+    } else if (isListed) row.between = lists.add(list, first, sequence, size) + 1;
   }
 
   /** Makes a subject known again. `messages` has the sequence and then the size of each of its messages. */
   relist(entry: number, messages: readonly number[]): void {
-    const { index } = this;
-    if (index.isWatched) index.changing(entry);
-    this.setLast(entry, 0, 0);
-    for (let i = 0; i < messages.length; i += 2) this.found(entry, messages[i]!, messages[i + 1]!);
-    if (index.isWatched) index.changed(entry);
+    const row = this.index.edit(entry);
+    row.lastSequence = 0;
+    for (let i = 0; i < messages.length; i += 2) this.insert(row, messages[i]!, messages[i + 1]!);
+    this.save(row);
   }
 
   // ---- messages go ----
 
-  /** Removes a message, and returns how many the subject has left. Removing the last one removes the entry. */
-  remove(entry: number, sequence: number): number {
+  /**
+   * Removes a message, and returns how many the subject has left. Removing the last one removes the entry. The caller may know
+   * that the subject has no messages before `firstBlock`.
+   */
+  remove(entry: number, sequence: number, firstBlock = 0): number {
     this.tally?.onRemoved(entry, sequence);
-    return this.removeLost(entry, sequence);
+    const row = this.index.edit(entry);
+    row.firstBlock = Math.max(row.firstBlock, firstBlock);
+    return this.takeOut(row, sequence);
+  }
+
+  /** The same for a message that the stream has not counted since damage was found. */
+  removeLost(entry: number, sequence: number): number {
+    return this.takeOut(this.index.edit(entry), sequence);
   }
 
   /** Removes the oldest messages of a subject. */
   removeOldest(entry: number, count: number): void {
-    const { index } = this;
-    const atOnce = this.isKnown(entry) ? 0 : count - 1;
-    if (atOnce > 0) {
-      if (index.isWatched) index.changing(entry);
-      index.setTotal(entry, index.total(entry) - atOnce);
-      if (index.isWatched) index.changed(entry);
-    }
-    for (let left = count - atOnce; left > 0; left--) {
-      if (this.removeLost(entry, index.firstSequence(entry) || unnamed) === 0) return;
+    for (let left = count; left > 0;) {
+      const row = this.index.edit(entry);
+      const atOnce = row.between === notKnown ? left : 1;
+      row.total -= atOnce - 1;
+      left -= atOnce;
+      if (this.takeOut(row, row.firstSequence || unnamed) === 0) return;
     }
   }
 
@@ -326,70 +286,66 @@ export class SubjectTable {
       left = this.removeLost(entry, lost.pop() ?? unnamed);
   }
 
-  /** The same as `remove`, for a message that the stream has not counted since damage was found. */
-  removeLost(entry: number, sequence: number): number {
-    const { index } = this;
-    const left = index.total(entry) - 1;
-    if (index.isWatched) index.changing(entry);
+  private takeOut(row: SubjectRow, sequence: number): number {
+    const left = --row.total;
     if (left <= 0) {
-      this.forget(entry);
-      if (this.withoutLast.size > 0) this.withoutLast.delete(entry);
-      index.remove(entry);
+      this.forget(row);
+      if (this.withoutLast.size > 0) this.withoutLast.delete(row.entry);
+      this.index.remove(row.entry);
       return 0;
     }
-    index.setTotal(entry, left);
-    if (!this.isKnown(entry)) this.removeUnknown(entry, sequence, left);
-    else if (sequence === index.firstSequence(entry)) this.dropFirst(entry, sequence);
-    else this.removeLater(entry, sequence);
-    if (index.isWatched) index.changed(entry);
+    if (row.between === notKnown) this.removeUnknown(row, sequence);
+    else if (sequence !== row.firstSequence) this.removeLater(row, sequence);
+    else if (row.between === emptyList) setOnly(row, row.lastSequence, row.lastSize);
+    else {
+      row.between = this.lists.dropFirst(row.between - 1, sequence) + 1;
+      row.firstSequence = this.lists.seen.sequence;
+      row.firstSize = this.lists.seen.size;
+    }
+    this.save(row);
     return left;
   }
 
-  private dropFirst(entry: number, first: number): void {
-    const { index, lists } = this;
-    const list = this.list(entry);
-    if (list === 0) {
-      this.setFirst(entry, index.lastSequence(entry), this.lastSize(entry));
-      return;
-    }
-    this.setFirst(entry, lists.firstSequence(list, first), lists.firstSize(list));
-    this.setList(entry, lists.dropFirst(list));
-  }
-
-  private removeLater(entry: number, sequence: number): void {
-    const { index, lists } = this;
-    const first = index.firstSequence(entry);
-    const last = index.lastSequence(entry);
-    const list = this.list(entry);
-    const found = lists.seek(list, first, sequence);
+  private removeLater(row: SubjectRow, sequence: number): void {
+    const { lists } = this;
+    const last = row.lastSequence;
+    const list = row.between - 1;
+    const found = this.seek(row, sequence);
     const { before } = lists.place;
-    if (sequence === last && list === 0) this.setLast(entry, first, this.firstSize(entry));
+    if (sequence === last && list === 0) setOnly(row, row.firstSequence, row.firstSize);
     else if (sequence === last) {
-      lists.seek(list, first, before);
-      this.setLast(entry, before, lists.foundSize());
-      this.setList(entry, lists.dropFound(list));
+      row.lastSequence = this.seek(row, before);
+      row.lastSize = lists.seen.size;
+      row.between = lists.dropFound(list) + 1;
     } else if (found === sequence && (lists.behindFound(list, found) || last) - before < gapMax)
-      this.setList(entry, lists.dropFound(list));
-    else this.forget(entry);
+      row.between = lists.dropFound(list) + 1;
+    else this.forget(row);
   }
 
-  private removeUnknown(entry: number, sequence: number, left: number): void {
-    const { index } = this;
-    if (index.firstSequence(entry) === sequence) {
-      this.setFirst(entry, 0, 0);
-      this.setFloor(entry, sequence + 1);
+  private removeUnknown(row: SubjectRow, sequence: number): void {
+    if (row.firstSequence === sequence) {
+      row.firstSequence = row.firstSize = 0;
+      this.setFloor(row.entry, sequence + 1);
     }
-    if (index.lastSequence(entry) === sequence) {
-      this.setLast(entry, 0, 0);
-      this.withoutLast.set(entry, sequence - 1);
+    if (row.lastSequence === sequence) {
+      row.lastSequence = row.lastSize = 0;
+      this.withoutLast.set(row.entry, sequence - 1);
     }
-    if (left > 2) return;
-    const first = index.firstSequence(entry);
-    const last = index.lastSequence(entry);
-    if (left === 1 && last > 0) this.begin(entry, last, this.lastSize(entry));
-    else if (left === 1 && first > 0) this.begin(entry, first, this.firstSize(entry));
-    else if (left === 2 && first > 0 && last - first > 0 && last - first < gapMax) {
-      this.setList(entry, 0);
-    }
+    knowIfFew(row);
   }
+}
+
+function setOnly(row: SubjectRow, sequence: number, size: number): void {
+  row.firstSequence = row.lastSequence = sequence;
+  row.firstSize = row.lastSize = size;
+  row.between = emptyList;
+}
+
+/** A subject is known again if its ends are all that it has. */
+function knowIfFew(row: SubjectRow): void {
+  const { total, firstSequence: first, lastSequence: last } = row;
+  if (total === 1 && last > 0) setOnly(row, last, row.lastSize);
+  else if (total === 1 && first > 0) setOnly(row, first, row.firstSize);
+  else if (total === 2 && first > 0 && last > first && last - first < gapMax)
+    row.between = emptyList;
 }

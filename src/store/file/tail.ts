@@ -7,11 +7,12 @@
  */
 
 import { invariant } from '../../base/invariant.ts';
+import type { HighwayKey } from '../../codec/highway-hash.ts';
 import type { CommitBatch } from '../committer.ts';
 import { storeSizes } from '../sizes.ts';
 import type { Block } from './block.ts';
 import type { BlockCache } from './block-cache.ts';
-import { emptyRecordBytes } from './record.ts';
+import { emptyRecordBytes, encodeMark, recordKinds } from './record.ts';
 import { Segment } from './segment.ts';
 
 export interface TailHost {
@@ -28,6 +29,8 @@ interface Overwrite {
 
 export class Tail {
   block: Block;
+  /** The key of the block's checksums. */
+  key: HighwayKey;
   segment: Segment;
   blockBytesMax: number;
   /** The size at which a block ends. It is below `blockBytesMax` for an offloaded stream with a small budget. */
@@ -45,6 +48,7 @@ export class Tail {
   constructor(host: TailHost, block: Block, last: number, blockBytesMax: number) {
     this.host = host;
     this.block = block;
+    this.key = block.key;
     this.blockBytesMax = blockBytesMax;
     this.endBytes = blockBytesMax;
     this.segment = this.beginSegment(last, storeSizes.firstSegmentBytes);
@@ -58,59 +62,49 @@ export class Tail {
     );
   }
 
-  /** Makes room for a record of `size` bytes at `segment.used`. `last` is the last staged sequence. */
-  reserve(size: number, last: number, sequence: number): Segment {
-    const { block } = this;
-    const full = block.size > 0 && block.size + size > this.endBytes;
-    if (full || (sequence - last > 1 && block.size > 0 && isSparse(block, last, sequence))) {
-      this.roll(last);
-    }
-    let { segment } = this;
-    const max = this.segmentBytesNow();
-    if (segment.used > 0 && segment.used + size > max) {
-      segment = this.beginSegment(last, Math.max(max, size));
-      this.segment = segment;
-    }
-    if (segment.used + size > segment.buffer.length) {
-      segment.reserve(size);
-      this.host.cache.resized(segment);
-    }
-    if (segment.collected === segment.used) this.dirty.push(segment);
-    return segment;
-  }
-
-  /**
-   * Every stream that is written to holds a segment, so segments are small when memory is short. A stream that fills
-   * them faster than they are committed wastes nothing with large ones.
-   */
-  private segmentBytesNow(): number {
+  /** Adds room for a record of `size` bytes to `segment`, and returns where it begins. `last` is the last staged sequence. */
+  take(size: number, last: number, sequence: number): number {
     const { cache } = this.host;
-    const short = cache.bytes > cache.bytesMax && this.uncollected < storeSizes.busyBytes;
-    return short ? storeSizes.pressedSegmentBytes : storeSizes.segmentBytes;
-  }
-
-  /** `size` bytes were encoded at `segment.used`. */
-  added(size: number): void {
+    const isFull = this.block.size + size > this.endBytes;
+    const isEnded = isFull || (sequence - last > 1 && isSparse(this.block, last, sequence));
+    if (isEnded && this.block.size > 0) this.roll(last);
+    // Every stream that is written to holds a segment, so segments are small when memory is short. A stream that fills
+    // them faster than they are committed wastes nothing with large ones.
+    const isPressed = cache.isOverfull && this.uncollected < storeSizes.busyBytes;
+    const max = isPressed ? storeSizes.pressedSegmentBytes : storeSizes.segmentBytes;
+    if (this.segment.used > 0 && this.segment.used + size > max)
+      this.segment = this.beginSegment(last, Math.max(max, size));
     const { block, segment } = this;
+    const at = segment.used;
+    if (at + size > segment.buffer.length) {
+      segment.reserve(size);
+      cache.resized(segment);
+    }
+    if (segment.collected === at) this.dirty.push(segment);
     segment.used += size;
     block.size += size;
     block.tableEnd = block.size;
     this.uncollected += size;
+    return at;
   }
 
-  /** A tombstone is about to be added. */
-  noteTombstone(sequence: number): void {
+  /** Adds a tombstone or a skipped sequence. */
+  addMark(kind: 1 | 2, sequence: number, hi: number, lo: number, last: number): void {
+    const at = this.take(emptyRecordBytes, last, Math.max(sequence, last) + 1);
     const { block } = this;
+    encodeMark(this.segment, at, kind, sequence, hi, lo, this.key);
     // A table of segments that was read from the file begins at 1, whatever the block's first sequence is.
     const floor = block.floors[0] as number;
     const first = floor > 1 ? floor : block.firstSequence;
-    if (block.tombstones >= 0 && sequence < first) block.tombstones++;
+    if (kind === recordKinds.tombstone && block.tombstones >= 0 && sequence < first)
+      block.tombstones++;
   }
 
   /** Ends the block; the next record begins another. */
   roll(last: number): void {
     this.block.close();
     this.block = this.host.nextBlock(last);
+    this.key = this.block.key;
     const busy = this.uncollected >= storeSizes.busyBytes;
     if (busy) this.block.file.expectAppends?.(this.uncollected);
     this.segment = this.beginSegment(
@@ -155,20 +149,19 @@ export class Tail {
     const isIdle = this.inFlight.length === 0 && this.overwriting.length === 0;
     invariant(isIdle, 'the bytes of one batch are committed or void before the next takes any');
     this.host.cache.endTurn();
-    const count = left === undefined ? this.dirty.length : this.dirty.indexOf(left);
-    const rest = this.dirty.splice(count);
-    for (const segment of this.dirty) this.collectSegment(batch, segment);
+    this.inFlight = this.dirty;
+    this.dirty = left === undefined ? [] : this.dirty.splice(this.dirty.indexOf(left));
+    for (const segment of this.inFlight) this.collectSegment(batch, segment);
     for (const { block, position, bytes } of this.overwrites) {
       // The block's file is being deleted, and a write would create it again.
       if (block.removed) continue;
       block.cipher?.apply(bytes, position);
       batch.write(block.file, position, bytes);
     }
-    this.inFlight = this.dirty;
-    this.dirty = rest;
     this.overwriting = this.overwrites;
     this.overwrites = [];
-    this.uncollected = rest.reduce((sum, { used, collected }) => sum + used - collected, 0);
+    this.uncollected = 0;
+    for (const { used, collected } of this.dirty) this.uncollected += used - collected;
   }
 
   private collectSegment(batch: CommitBatch, segment: Segment): void {
@@ -184,20 +177,14 @@ export class Tail {
       if (segment !== this.segment && segment.collected === segment.used) segment.pinned = false;
     }
     this.inFlight = [];
-    this.endOverwrites(this.overwriting);
-    this.overwriting = [];
-  }
-
-  private endOverwrites(ended: readonly Overwrite[]): void {
-    for (const { block } of ended) block.pendingOverwrites--;
+    for (const { block } of this.overwriting.splice(0)) block.pendingOverwrites--;
   }
 
   /** Discards the staged bytes. The last block with applied records ends after them, and a new block begins. */
   failed(block: Block | undefined, last: number): void {
     this.dirty = [];
     this.inFlight = [];
-    this.endOverwrites(this.overwriting);
-    this.endOverwrites(this.overwrites);
+    for (const one of [...this.overwriting, ...this.overwrites]) one.block.pendingOverwrites--;
     this.overwriting = [];
     this.overwrites = [];
     this.uncollected = 0;

@@ -30,7 +30,7 @@ export const noSource: StubSource = {
 
 export class WholeReads implements MessageReads {
   source = noSource;
-  private readonly heads: MessageReads;
+  readonly heads: MessageReads;
   /** Until a read has found a stub, `warm` need not look for one. */
   private hasMetStub = false;
 
@@ -108,7 +108,7 @@ export class WholeReads implements MessageReads {
   }
 
   /** The same for a snapshot that reads stubs. */
-  over(snapshot: StoreSnapshot, filters: readonly string[]): StoreSnapshot {
+  protected over(snapshot: StoreSnapshot, filters: readonly string[]): StoreSnapshot {
     let listed: Upcoming | undefined;
     let wanted: Stub | undefined;
     const complete = (found: ReadResult, msg: StoredMsg): ReadResult => {

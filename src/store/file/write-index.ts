@@ -33,13 +33,13 @@ export async function writeIndex(
 ): Promise<number | undefined> {
   await learnCachedSums(core);
   for (const block of [...core.blocks]) {
-    if (block.removed || core.settleFirstTime(block)) continue;
+    if (block.removed || block.settleFirstTime()) continue;
     await loader.load(block, block.firstSequence).catch(() => {});
     // The next loads may push the segment out of the cache.
-    core.settleFirstTime(block);
+    block.settleFirstTime();
   }
   const last = writtenBlocks(core).pop();
-  if (last === undefined || !core.blocks.every((block) => core.settleFirstTime(block)))
+  if (last === undefined || !core.blocks.every((block) => block.settleFirstTime()))
     return undefined;
   if (!core.guard.trustsState()) return undefined;
   const { changes } = core;

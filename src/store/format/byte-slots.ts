@@ -10,8 +10,17 @@ const chunkMask = (1 << chunkBits) - 1;
 const chunkUnits = 1 << chunkBits;
 const firstUnits = 128;
 const none = 0xffffffff;
+const noBytes = Buffer.alloc(0);
+
+/** The bytes of a slot. They are valid until the next change. */
+export interface Slot {
+  readonly buffer: Buffer;
+  readonly start: number;
+  readonly length: number;
+}
 
 export class ByteSlots {
+  private readonly slot = { buffer: noBytes as Buffer, start: 0, length: 0 };
   private readonly chunks: Buffer[] = [];
   /** Units taken of the last chunk. */
   private taken = chunkUnits;
@@ -26,46 +35,43 @@ export class ByteSlots {
   store(from: Buffer, start: number, end: number): number {
     const length = end - start;
     const position = this.take((length + 2 + unitBytes - 1) >>> 3);
-    const chunk = this.chunk(position);
-    let at = this.offset(position);
-    chunk[at - 2] = length & 0xff;
-    chunk[at - 1] = length >>> 8;
-    for (let i = start; i < end; i++) chunk[at++] = from[i]!;
+    let { buffer, start: at } = this.at(position);
+    buffer[at - 2] = length & 0xff;
+    buffer[at - 1] = length >>> 8;
+    for (let i = start; i < end; i++) buffer[at++] = from[i]!;
     return position;
   }
 
   release(position: number): void {
-    const units = (this.length(position) + 2 + unitBytes - 1) >>> 3;
-    this.chunk(position).writeUInt32LE(this.free.get(units) ?? none, this.offset(position) - 2);
+    const { buffer, start, length } = this.at(position);
+    const units = (length + 2 + unitBytes - 1) >>> 3;
+    buffer.writeUInt32LE(this.free.get(units) ?? none, start - 2);
     this.free.set(units, position);
   }
 
   clear(): void {
     this.chunks.length = 0;
+    this.slot.buffer = noBytes;
     this.taken = chunkUnits;
     this.free.clear();
   }
 
-  /** The memory that holds the bytes, from `offset` on, `length` many. */
-  chunk(position: number): Buffer {
-    return this.chunks[position >>> chunkBits]!;
-  }
-
-  offset(position: number): number {
-    return (position & chunkMask) * unitBytes + 2;
-  }
-
-  length(position: number): number {
-    const chunk = this.chunk(position);
+  /** It returns the same object each time. */
+  at(position: number): Slot {
+    const { slot } = this;
+    const buffer = this.chunks[position >>> chunkBits]!;
     const at = (position & chunkMask) * unitBytes;
-    return chunk[at]! | (chunk[at + 1]! << 8);
+    slot.buffer = buffer;
+    slot.start = at + 2;
+    slot.length = buffer[at]! | (buffer[at + 1]! << 8);
+    return slot;
   }
 
   equals(position: number, other: Buffer, start: number, end: number): boolean {
+    const chunk = this.chunks[position >>> chunkBits]!;
+    const at = (position & chunkMask) * unitBytes + 2;
     const length = end - start;
-    if (this.length(position) !== length) return false;
-    const chunk = this.chunk(position);
-    const at = this.offset(position);
+    if ((chunk[at - 2]! | (chunk[at - 1]! << 8)) !== length) return false;
     // Subjects differ in their ends rather than in their beginnings.
     for (let i = length - 1; i >= 0; i--) if (chunk[at + i] !== other[start + i]) return false;
     return true;
@@ -74,7 +80,8 @@ export class ByteSlots {
   private take(units: number): number {
     const free = this.free.get(units);
     if (free !== undefined) {
-      const next = this.chunk(free).readUInt32LE(this.offset(free) - 2);
+      const { buffer, start } = this.at(free);
+      const next = buffer.readUInt32LE(start - 2);
       if (next === none) this.free.delete(units);
       else this.free.set(units, next);
       return free;

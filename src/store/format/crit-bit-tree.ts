@@ -8,13 +8,12 @@
  * A reference to a child is a node's number, or ~entry. The place of a bit is one number that grows with the
  * order of bits: byte × 256 + (255 without the bit).
  */
+import type { Slot } from './byte-slots.ts';
 import { PagedWords } from './paged-words.ts';
 
 /** Where the bytes of an entry are. */
 export interface KeySource {
-  keyBuffer(entry: number): Buffer;
-  keyStart(entry: number): number;
-  keyLength(entry: number): number;
+  key(entry: number): Slot;
 }
 
 /** No child: the tree is empty. */
@@ -60,19 +59,24 @@ export class CritBitTree {
     return this.nodes.get(node, left + side) | 0;
   }
 
+  /** The child on whose side a key lies. */
+  private toward(node: number, buffer: Buffer, start: number, length: number): number {
+    const page = this.nodes.open(node);
+    const { at } = this.nodes;
+    return page[at + left + sideOf(page[at + place]!, buffer, start, length)]! | 0;
+  }
+
   /** The entry whose subject agrees longest with the key; -1 when empty. */
   nearest(buffer: Buffer, start: number, length: number, from = this.root): number {
     if (from === noRef) return -1;
     let ref = from;
-    while (ref >= 0) ref = this.child(ref, sideOf(this.placeOf(ref), buffer, start, length));
+    while (ref >= 0) ref = this.toward(ref, buffer, start, length);
     return ~ref;
   }
 
   /** The place of the first bit in which an entry differs from the key; -1: equal. */
   difference(entry: number, buffer: Buffer, start: number, length: number): number {
-    const other = this.keys.keyBuffer(entry);
-    const at = this.keys.keyStart(entry);
-    const size = this.keys.keyLength(entry);
+    const { buffer: other, start: at, length: size } = this.keys.key(entry);
     const common = Math.min(length, size);
     let i = 0;
     while (i < common && buffer[start + i] === other[at + i]) i++;
@@ -84,9 +88,7 @@ export class CritBitTree {
 
   /** The entry is not in the tree yet, and its bytes are those of no other. */
   insert(entry: number): void {
-    const buffer = this.keys.keyBuffer(entry);
-    const start = this.keys.keyStart(entry);
-    const length = this.keys.keyLength(entry);
+    const { buffer, start, length } = this.keys.key(entry);
     this.version++;
     if (this.root === noRef) {
       this.root = ~entry;
@@ -94,50 +96,43 @@ export class CritBitTree {
     }
     let depth = 0;
     let ref = this.root;
-    for (; ref >= 0; ref = this.child(ref, sideOf(this.placeOf(ref), buffer, start, length))) {
+    for (; ref >= 0; ref = this.toward(ref, buffer, start, length)) {
       path[depth++] = ref;
     }
     const at = this.difference(~ref, buffer, start, length);
     // The new node belongs near the leaf as a rule, so its place is looked for from there.
     while (depth > 0 && this.placeOf(path[depth - 1]!) >= at) ref = path[--depth]!;
-    const parent = depth === 0 ? -1 : path[depth - 1]!;
-    const side = parent < 0 ? 0 : sideOf(this.placeOf(parent), buffer, start, length);
     const node = this.nodes.allocate();
     const own = sideOf(at, buffer, start, length);
-    this.nodes.set(node, place, at);
-    this.nodes.set(node, left + own, ~entry);
-    this.nodes.set(node, left + 1 - own, ref);
-    this.link(parent, side, node);
+    const page = this.nodes.open(node);
+    page[this.nodes.at + place] = at;
+    page[this.nodes.at + left + own] = ~entry;
+    page[this.nodes.at + left + 1 - own] = ref;
+    this.replace(depth === 0 ? -1 : path[depth - 1]!, ref, node);
   }
 
   /** The entry is in the tree. */
   remove(entry: number): void {
-    const buffer = this.keys.keyBuffer(entry);
-    const start = this.keys.keyStart(entry);
-    const length = this.keys.keyLength(entry);
+    const { buffer, start, length } = this.keys.key(entry);
     let above = -1;
-    let aboveSide = 0;
     let parent = -1;
-    let side = 0;
-    let ref = this.root;
-    while (ref >= 0) {
+    for (let ref = this.root; ref >= 0; ref = this.toward(ref, buffer, start, length)) {
       above = parent;
-      aboveSide = side;
       parent = ref;
-      side = sideOf(this.placeOf(ref), buffer, start, length);
-      ref = this.child(ref, side);
     }
     this.version++;
     if (parent < 0) this.root = noRef;
     else {
-      this.link(above, aboveSide, this.child(parent, 1 - side));
+      const first = this.child(parent, 0);
+      this.replace(above, parent, first === ~entry ? this.child(parent, 1) : first);
       this.nodes.free(parent);
     }
   }
 
-  private link(parent: number, side: number, ref: number): void {
+  /** Puts `ref` in the place of a child. The root has the parent -1. */
+  private replace(parent: number, child: number, ref: number): void {
     if (parent < 0) this.root = ref;
-    else this.nodes.set(parent, left + side, ref);
+    else this.nodes.set(parent, this.child(parent, 0) === child ? left : left + 1, ref);
   }
 
   /** What holds exactly the subjects that begin with the prefix; `noRef`: none does. */
@@ -145,7 +140,7 @@ export class CritBitTree {
     let ref = this.root;
     if (ref === noRef || length === 0) return ref;
     while (ref >= 0 && this.placeOf(ref) >>> 8 < length) {
-      ref = this.child(ref, sideOf(this.placeOf(ref), prefix, 0, length));
+      ref = this.toward(ref, prefix, 0, length);
     }
     let leaf = ref;
     while (leaf >= 0) leaf = this.child(leaf, 0);

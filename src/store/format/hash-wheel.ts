@@ -18,12 +18,8 @@ export class HashWheel {
   private readonly table = new RowTable((row) => hashOf(this.rows.getWide(row, words.sequence)));
   /** Rows; the earliest is at 0, and nobody is later than its children at 2i + 1 and 2i + 2. */
   private heap = new Uint32Array(16);
-  private count = 0;
-
-  /** Messages that expire. */
-  get size(): number {
-    return this.count;
-  }
+  /** The number of messages that expire. */
+  size = 0;
 
   /** Memory, in bytes. */
   get memoryBytes(): number {
@@ -42,12 +38,12 @@ export class HashWheel {
       row = rows.allocate();
       rows.setWide(row, words.sequence, sequence);
       this.table.add(row, hashOf(sequence));
-      if (this.count === this.heap.length) {
-        const grown = new Uint32Array(this.count * 2);
+      if (this.size === this.heap.length) {
+        const grown = new Uint32Array(this.size * 2);
         grown.set(this.heap);
         this.heap = grown;
       }
-      this.put(this.count++, row);
+      this.put(this.size++, row);
     }
     rows.set(row, words.timeHi, timeHi);
     rows.set(row, words.timeLo, timeLo);
@@ -59,14 +55,14 @@ export class HashWheel {
     const row = this.rowOf(sequence);
     if (row < 0) return false;
     const place = this.rows.get(row, words.place);
-    const last = this.heap[--this.count]!;
+    const last = this.heap[--this.size]!;
     if (last !== row) {
       this.put(place, last);
       this.settle(place);
     }
     this.table.remove(row, hashOf(sequence));
     this.rows.free(row);
-    if (this.count === 0) this.clear();
+    if (this.size === 0) this.clear();
     return true;
   }
 
@@ -74,24 +70,24 @@ export class HashWheel {
     this.rows.clear();
     this.table.clear();
     this.heap = new Uint32Array(16);
-    this.count = 0;
+    this.size = 0;
   }
 
   /** The sequence that expires first; -1: none. */
   get firstSequence(): number {
-    return this.count === 0 ? -1 : this.rows.getWide(this.heap[0]!, words.sequence);
+    return this.size === 0 ? -1 : this.rows.getWide(this.heap[0]!, words.sequence);
   }
 
   /** Whether anything has expired at this time. */
   isDue(nowHi: number, nowLo: number): boolean {
-    if (this.count === 0) return false;
+    if (this.size === 0) return false;
     const hi = this.rows.get(this.heap[0]!, words.timeHi);
     return hi < nowHi || (hi === nowHi && this.rows.get(this.heap[0]!, words.timeLo) <= nowLo);
   }
 
   /** Wall-clock milliseconds of the next expiry, never too early by more than rounding; Infinity: none. */
   nextMs(): number {
-    if (this.count === 0) return Number.POSITIVE_INFINITY;
+    if (this.size === 0) return Number.POSITIVE_INFINITY;
     const row = this.heap[0]!;
     return (this.rows.get(row, words.timeHi) * two32 + this.rows.get(row, words.timeLo)) / 1e6;
   }
@@ -99,7 +95,7 @@ export class HashWheel {
   /** All entries, in no order; `visit` must not change them. */
   forEach(visit: (sequence: number, timeHi: number, timeLo: number) => void): void {
     const { rows } = this;
-    for (let i = 0; i < this.count; i++) {
+    for (let i = 0; i < this.size; i++) {
       const row = this.heap[i]!;
       const sequence = rows.getWide(row, words.sequence);
       visit(sequence, rows.get(row, words.timeHi), rows.get(row, words.timeLo));
@@ -142,9 +138,8 @@ export class HashWheel {
       this.put(place, this.heap[parent]!);
       place = parent;
     }
-    for (let child = place * 2 + 1; child < this.count; child = place * 2 + 1) {
-      if (child + 1 < this.count && this.isBefore(this.heap[child + 1]!, this.heap[child]!))
-        child++;
+    for (let child = place * 2 + 1; child < this.size; child = place * 2 + 1) {
+      if (child + 1 < this.size && this.isBefore(this.heap[child + 1]!, this.heap[child]!)) child++;
       if (!this.isBefore(this.heap[child]!, row)) break;
       this.put(place, this.heap[child]!);
       place = child;

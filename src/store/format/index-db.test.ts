@@ -7,6 +7,7 @@ import * as fc from '../../base/test-support/fast-check.ts';
 import { projectRoot } from '../../base/test-support/project-root.ts';
 import { HighwayKey } from '../../codec/highway-hash.ts';
 import { decodeIndexDb } from '../test-support/decode-index-db.ts';
+import { setFields } from '../test-support/set-fields.ts';
 import { ByteWriter } from './byte-writer.ts';
 import { StoreFormatError } from './format-error.ts';
 import {
@@ -268,7 +269,7 @@ test('index.db: cut, changed, or of another version is refused', () => {
 test('index.db: many subjects go from index to index without an object each', (t) => {
   const index = new SubjectIndex(5);
   const count = 50_000;
-  for (let i = 0; i < count; i++) index.setTotal(index.ensureText(`k.${i}`), i + 1);
+  for (let i = 0; i < count; i++) setFields(index, index.ensureText(`k.${i}`), { total: i + 1 });
   const zeros = { firstTimeHi: 0, firstTimeLo: 0, lastTimeHi: 0, lastTimeLo: 0 };
   const state = { messages: 0, bytes: 0, firstSequence: 0, lastSequence: 0, ...zeros };
   const from = process.hrtime.bigint();
@@ -279,7 +280,7 @@ test('index.db: many subjects go from index to index without an object each', (t
   const encoded = process.hrtime.bigint();
   const copy = new SubjectIndex(6);
   decodeIndexDb(content, (buffer, start, end, total) => {
-    copy.setTotal(copy.ensure(buffer, start, end), total);
+    setFields(copy, copy.ensure(buffer, start, end), { total });
   });
   const decoded = process.hrtime.bigint();
   t.diagnostic(

@@ -122,15 +122,9 @@ export class IndexDbEncoder {
 
   /** One subject of an index. */
   entry(index: SubjectIndex, entry: number): void {
-    const start = index.keyStart(entry);
-    this.subject(
-      index.keyBuffer(entry),
-      start,
-      start + index.keyLength(entry),
-      index.total(entry),
-      index.firstBlock(entry),
-      index.lastBlock(entry),
-    );
+    const first = index.firstBlock(entry);
+    const { buffer, start, length } = index.key(entry);
+    this.subject(buffer, start, start + length, index.total(entry), first, index.lastBlock(entry));
   }
 
   /** The content since the last call. `finish` leaves it out. */

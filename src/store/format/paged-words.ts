@@ -11,6 +11,8 @@ const firstRows = 16;
 const none = 0xffffffff;
 
 export class PagedWords {
+  /** Where the row that was opened last begins in its page. */
+  at = 0;
   private readonly stride: number;
   private readonly pages: Uint32Array[] = [];
   private freeHead = none;
@@ -34,8 +36,9 @@ export class PagedWords {
   allocate(): number {
     if (this.freeHead !== none) {
       const row = this.freeHead;
-      this.freeHead = this.get(row, 0);
-      this.set(row, 0, 0);
+      const page = this.open(row);
+      this.freeHead = page[this.at]!;
+      page[this.at] = 0;
       return row;
     }
     const row = this.used++;
@@ -80,6 +83,12 @@ export class PagedWords {
     this.used = 0;
   }
 
+  /** For work on several words of a row. Returns its page, and sets `at`. */
+  open(row: number): Uint32Array {
+    this.at = (row & pageMask) * this.stride;
+    return this.pages[row >> pageBits]!;
+  }
+
   get(row: number, word: number): number {
     return this.pages[row >> pageBits]![(row & pageMask) * this.stride + word]!;
   }
@@ -96,10 +105,9 @@ export class PagedWords {
   }
 
   setWide(row: number, word: number, value: number): void {
-    const page = this.pages[row >> pageBits]!;
-    const at = (row & pageMask) * this.stride + word;
+    const page = this.open(row);
     // A word takes the lower 32 bits of what it is given.
-    page[at] = value;
-    page[at + 1] = value <= 0x7fff_ffff ? 0 : value / 0x1_0000_0000;
+    page[this.at + word] = value;
+    page[this.at + word + 1] = value / 0x1_0000_0000;
   }
 }

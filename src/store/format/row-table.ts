@@ -21,6 +21,8 @@ export class RowTable {
   /** Row + 1; 0 is empty. */
   private tables: Int32Array[] = [new Int32Array(firstSlots)];
   private counts: number[] = [0];
+  /** The part of a hash is `(hash >>> 24) & partMask`. */
+  private partMask = 0;
 
   /** `hashOf` is asked for rows that are in the table; hashes are unsigned 32-bit numbers. */
   constructor(hashOf: (row: number) => number) {
@@ -32,57 +34,49 @@ export class RowTable {
   }
 
   clear(): void {
-    this.tables = [new Int32Array(firstSlots)];
-    this.counts = [0];
+    this.begin(1, firstSlots);
+  }
+
+  private begin(count: number, slots: number): void {
+    this.tables = Array.from({ length: count }, () => new Int32Array(slots));
+    this.counts = this.tables.map(() => 0);
+    this.partMask = count - 1;
   }
 
   /** Makes an empty table large enough for so many rows, so that it need not grow step by step. */
   expect(rows: number): void {
-    if (rows < singleSlotsMax) return;
-    const slots = 2 ** Math.ceil(Math.log2((rows * 4) / 3 / parts));
-    this.tables = Array.from({ length: parts }, () => new Int32Array(slots));
-    this.counts = this.tables.map(() => 0);
+    if (rows >= singleSlotsMax)
+      this.begin(parts, 2 ** Math.ceil(Math.log2((rows * 4) / 3 / parts)));
   }
 
   tableOf(hash: number): Int32Array {
-    return this.tables[this.part(hash)]!;
-  }
-
-  private part(hash: number): number {
-    return this.tables.length === 1 ? 0 : hash >>> 24;
+    return this.tables[(hash >>> 24) & this.partMask]!;
   }
 
   /** The row is not in the table yet. */
   add(row: number, hash: number): void {
-    let part = this.part(hash);
+    const part = (hash >>> 24) & this.partMask;
     const table = this.tables[part]!;
-    if ((this.counts[part]! + 1) * 4 > table.length * 3) {
-      if (this.tables.length === 1 && table.length >= singleSlotsMax) {
-        this.cut(table);
-        part = this.part(hash);
-      } else this.grow(part);
+    const mask = table.length - 1;
+    let slot = hash & mask;
+    while (table[slot] !== 0) slot = (slot + 1) & mask;
+    table[slot] = row + 1;
+    if (++this.counts[part]! * 4 > table.length * 3) this.grow(part, table);
+  }
+
+  private grow(part: number, old: Int32Array): void {
+    if (this.partMask === 0 && old.length >= singleSlotsMax)
+      this.begin(parts, (singleSlotsMax / parts) * 2);
+    else {
+      this.tables[part] = new Int32Array(old.length * 2);
+      this.counts[part] = 0;
     }
-    this.counts[part]!++;
-    place(this.tables[part]!, row, hash);
-  }
-
-  private grow(part: number): void {
-    const old = this.tables[part]!;
-    const table = new Int32Array(old.length * 2);
-    this.tables[part] = table;
-    for (const one of old) if (one !== 0) place(table, one - 1, this.hashOf(one - 1));
-  }
-
-  private cut(old: Int32Array): void {
-    const slots = (singleSlotsMax / parts) * 2;
-    this.tables = Array.from({ length: parts }, () => new Int32Array(slots));
-    this.counts = this.tables.map(() => 0);
     for (const one of old) if (one !== 0) this.add(one - 1, this.hashOf(one - 1));
   }
 
   /** Takes a row that is in the table out, and closes the gap so that no search ends early. */
   remove(row: number, hash: number): void {
-    const part = this.part(hash);
+    const part = (hash >>> 24) & this.partMask;
     const table = this.tables[part]!;
     const mask = table.length - 1;
     let gap = hash & mask;
@@ -97,13 +91,6 @@ export class RowTable {
     table[gap] = 0;
     this.counts[part]!--;
   }
-}
-
-function place(table: Int32Array, row: number, hash: number): void {
-  const mask = table.length - 1;
-  let slot = hash & mask;
-  while (table[slot] !== 0) slot = (slot + 1) & mask;
-  table[slot] = row + 1;
 }
 
 /** Mixes all bits into all bits; unsigned. */

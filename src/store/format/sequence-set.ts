@@ -18,7 +18,8 @@ const version = 2;
 const nodesOfVersion1 = 2;
 
 export class SequenceSet {
-  private count = 0;
+  /** The number of members. */
+  size = 0;
   /** Ascending. */
   private readonly bases: number[] = [];
   /** Beside `bases`: where the node's bits are, and how many are set. */
@@ -29,11 +30,6 @@ export class SequenceSet {
   /** Index of the node found last. */
   private last = 0;
 
-  /** Members. */
-  get size(): number {
-    return this.count;
-  }
-
   /** Memory for bits, in bytes. */
   get bytes(): number {
     return this.words.byteLength;
@@ -41,7 +37,7 @@ export class SequenceSet {
 
   /** The lowest member; -1 when empty. */
   get min(): number {
-    return this.count === 0 ? -1 : this.next(0);
+    return this.size === 0 ? -1 : this.next(0);
   }
 
   /** The highest member; -1 when empty. */
@@ -73,7 +69,7 @@ export class SequenceSet {
     if (((this.words[at] as number) & bit) !== 0) return false;
     this.words[at] = (this.words[at] as number) | bit;
     this.counts[node] = (this.counts[node] as number) + 1;
-    this.count++;
+    this.size++;
     return true;
   }
 
@@ -94,7 +90,7 @@ export class SequenceSet {
     const added = 32 - popCount(this.words[at] as number);
     this.words[at] = 0xffffffff;
     this.counts[node] = (this.counts[node] as number) + added;
-    this.count += added;
+    this.size += added;
   }
 
   /** False when it was not there. */
@@ -106,22 +102,27 @@ export class SequenceSet {
     const bit = 1 << (offset & 31);
     if (((this.words[at] as number) & bit) === 0) return false;
     this.words[at] = (this.words[at] as number) & ~bit;
-    this.count--;
+    this.size--;
     if (--(this.counts[node] as number) === 0) this.removeNodes(node, 1);
     return true;
   }
 
   /** Removes every member below `sequence`. */
   deleteBelow(sequence: number): void {
-    const base = sequence - (sequence % nodeSequences);
-    let whole = this.find(base);
-    if (whole < 0) whole = ~whole;
-    this.removeNodes(0, whole);
-    while (this.bases[0] === base) {
-      const member = this.next(base);
-      if (member < 0 || member >= sequence) break;
-      this.delete(member);
+    const offset = sequence % nodeSequences;
+    const node = this.find(sequence - offset);
+    if (node !== 0) this.removeNodes(0, node < 0 ? ~node : node);
+    if (node < 0) return;
+    const { words, counts } = this;
+    for (let at = this.slots[0]! * nodeWords, left = offset; left > 0; at++, left -= 32) {
+      const bits = words[at]! & (left < 32 ? (1 << left) - 1 : -1);
+      if (bits === 0) continue;
+      const removed = popCount(bits);
+      words[at]! ^= bits;
+      counts[0]! -= removed;
+      this.size -= removed;
     }
+    if (counts[0] === 0) this.removeNodes(0, 1);
   }
 
   /** Removes every member from `sequence` on. */
@@ -276,7 +277,7 @@ export class SequenceSet {
       this.words.fill(0, slot * nodeWords, (slot + 1) * nodeWords);
       this.free.push(slot);
     }
-    for (const count of this.counts.splice(node, number)) this.count -= count;
+    for (const count of this.counts.splice(node, number)) this.size -= count;
     if (this.bases.length === 0) this.free.length = 0;
   }
 
@@ -287,7 +288,7 @@ export class SequenceSet {
     to.u8(magic);
     to.u8(version);
     to.u32(this.bases.length);
-    to.u32(this.count);
+    to.u32(this.size);
     this.encodeTree(to, 0, this.bases.length);
   }
 
@@ -319,7 +320,7 @@ export class SequenceSet {
       for (let part = 0; part < parts; part++) set.decodeNode(from, base + part * nodeSequences);
       from.u16();
     }
-    if (set.count !== size) from.fail('sequence set with a wrong count');
+    if (set.size !== size) from.fail('sequence set with a wrong count');
     return set;
   }
 
@@ -334,7 +335,7 @@ export class SequenceSet {
       count += popCount(word);
     }
     this.counts[node] = count;
-    this.count += count;
+    this.size += count;
     if (count === 0) this.removeNodes(node, 1);
   }
 }

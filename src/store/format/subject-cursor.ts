@@ -35,9 +35,7 @@ export class SubjectCursor {
     else if (this.version !== this.tree.version) this.seek();
     const entry = this.pop();
     if (entry < 0) return -1;
-    const buffer = this.keys.keyBuffer(entry);
-    const start = this.keys.keyStart(entry);
-    const length = this.keys.keyLength(entry);
+    const { buffer, start, length } = this.keys.key(entry);
     this.remember(buffer, start, length);
     this.isMatch = this.filter.matches(buffer, start, start + length);
     if (!this.isMatch) this.passOver(this.filter.bitsToRefuse(buffer, start, start + length));
@@ -52,11 +50,9 @@ export class SubjectCursor {
 
   /** The subject is the one that was found last, or comes before it. */
   hasPassed(entry: number): boolean {
-    const { keys, key, keyLength } = this;
-    const at = this.tree.difference(entry, key, 0, keyLength);
-    return (
-      at < 0 || sideOf(at, keys.keyBuffer(entry), keys.keyStart(entry), keys.keyLength(entry)) === 0
-    );
+    const at = this.tree.difference(entry, this.key, 0, this.keyLength);
+    const { buffer, start, length } = this.keys.key(entry);
+    return at < 0 || sideOf(at, buffer, start, length) === 0;
   }
 
   /** The subject that was found last. */

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from '../../base/test-support/fast-check.ts';
 import { matchesSubject } from '../../subject/match.ts';
+import { setFields } from '../test-support/set-fields.ts';
 import type { SubjectCursor } from './subject-cursor.ts';
 import { SubjectFilter } from './subject-filter.ts';
 import { SubjectIndex } from './subject-index.ts';
@@ -58,12 +59,13 @@ test('a subject index does what a Map does, in the order of bytes', async () => 
           const entry = index.findText(subject);
           assert.equal(entry >= 0, model.has(subject));
           if (add) {
-            const own = index.ensureText(subject);
-            index.setTotal(own, ++n);
-            index.setFirstSequence(own, n + 1);
-            index.setLastSequence(own, n * 1024);
-            index.setFirstBlock(own, n % 1000);
-            index.setLastBlock(own, 2 ** 32 - 1);
+            setFields(index, index.ensureText(subject), {
+              total: ++n,
+              firstSequence: n + 1,
+              lastSequence: n * 1024,
+              firstBlock: n % 1000,
+              lastBlock: 2 ** 32 - 1,
+            });
             model.set(subject, n);
           } else if (entry >= 0) {
             index.remove(entry);
@@ -160,15 +162,15 @@ test('a sum over subjects is right at its end, whatever changes while it is made
         const after = Math.max(0, before + by);
         const entry = after === 0 ? index.findText(subject) : index.ensureText(subject);
         if (entry < 0) return;
-        if (index.isWatched && before > 0) index.changing(entry);
+        const row = index.edit(entry);
         model.set(subject, after);
         if (after === 0) {
           model.delete(subject);
           index.remove(entry);
           return;
         }
-        index.setTotal(entry, after);
-        if (index.isWatched) index.changed(entry);
+        row.total = after;
+        index.save(row);
       };
       for (const subject of start) change(subject, 2);
       const test = new SubjectFilter(filter);
@@ -184,7 +186,9 @@ test('a sum over subjects is right at its end, whatever changes while it is made
         sum.total,
         expected.reduce((total, [, own]) => total + own, 0),
       );
-      assert.equal(index.isWatched, false);
+      const { total } = sum;
+      for (const subject of start) change(subject, 1);
+      assert.equal(sum.total, total, 'it is not watched any more');
     }),
     { numRuns: 500 },
   );
@@ -209,7 +213,7 @@ test('a large index: shards, reuse of numbers and bytes, memory per subject, cos
   const count = 200_000;
   const subject = (i: number) => `$KV.bucket.user.${(i * 7919) % count}.profile`;
   const began = process.hrtime.bigint();
-  for (let i = 0; i < count; i++) index.setTotal(index.ensureText(subject(i)), i + 1);
+  for (let i = 0; i < count; i++) setFields(index, index.ensureText(subject(i)), { total: i + 1 });
   const added = process.hrtime.bigint();
   for (let i = 0; i < count; i++) assert.ok(index.total(index.findText(subject(i))) === i + 1);
   const ended = process.hrtime.bigint();

@@ -4,7 +4,7 @@
  * its bytes and about 70 more, in typed arrays only.
  *
  * - An entry is a row of words (paged-words.ts), its bytes a slot (byte-slots.ts). Its number stays the same until
- *   `remove`; afterwards it may be another subject's.
+ *   `remove`; afterwards it may be another subject's. Its fields are changed together, between `edit` and `save`.
  * - Found by a hash table (row-table.ts), seeded so that nobody can choose subjects that collide.
  * - Filters with wildcards go through a crit-bit tree (crit-bit-tree.ts): subjects that differ from the
  *   filter's literal tokens are passed over in bulk. A cursor stays valid whatever is added or removed meanwhile.
@@ -12,25 +12,52 @@
  *
  * Subjects are bytes, at most 65,535, without zeros.
  */
-import { ByteSlots } from './byte-slots.ts';
+import { ByteSlots, type Slot } from './byte-slots.ts';
 import { CritBitTree, type KeySource } from './crit-bit-tree.ts';
 import { PagedWords } from './paged-words.ts';
 import { mixHash, RowTable } from './row-table.ts';
 import { SubjectCursor } from './subject-cursor.ts';
 import type { SubjectFilter, SubjectTest } from './subject-filter.ts';
 
-/** Words of an entry. `position` is 0 in a free row: positions count from one there. */
+/** Words of an entry. `position` is 0 in a free row: positions count from one there. Only a long row has the last three. */
 const words = {
-  next: 0,
+  hash: 0,
   position: 1,
-  hash: 2,
-  total: 3,
-  firstBlock: 5,
-  lastBlock: 6,
-  firstSequence: 7,
-  lastSequence: 9,
+  total: 2,
+  firstSequence: 4,
+  lastSequence: 6,
+  firstBlock: 8,
+  lastBlock: 9,
+  firstSize: 10,
+  lastSize: 11,
+  between: 12,
 } as const;
-const wordsPerEntry = 11;
+/** It is not latin1. */
+const noSubject = '\u0100';
+const hashFactor = 0x01000193;
+const two32 = 0x1_0000_0000;
+/** An index that becomes empty gives its memory back if it has had more subjects. */
+const keptRowsMax = 16;
+
+/** The fields of one entry. They are 0 in a new one, and a sequence of 0 is not known. */
+export class SubjectRow {
+  entry = 0;
+  /** The number of messages with this subject. */
+  total = 0;
+  firstSequence = 0;
+  lastSequence = 0;
+  firstBlock = 0;
+  lastBlock = 0;
+  /** These three belong to file/subject-table.ts. */
+  firstSize = 0;
+  lastSize = 0;
+  between = 0;
+}
+
+/** There are two, so that other subjects can be read while one is edited. */
+const readRow = new SubjectRow();
+const editedRow = new SubjectRow();
+let textBytes = Buffer.alloc(256);
 
 /** Work that goes through the subjects in pieces, and has to know what changes between them. */
 export interface SubjectWatcher {
@@ -45,26 +72,24 @@ export interface SubjectWatcher {
 export class SubjectIndex implements KeySource {
   /** For cursors. */
   readonly tree: CritBitTree;
+  /** The number of subjects. */
+  size = 0;
   private readonly seed: number;
+  private readonly isLong: boolean;
   private readonly entries: PagedWords;
   private readonly bytes = new ByteSlots();
   private readonly table = new RowTable((entry) => this.entries.get(entry, words.hash));
-  private count = 0;
-  /** While there are watchers, the owner calls `changing` and `changed`. */
   private readonly watchers = new Set<SubjectWatcher>();
-  isWatched = false;
-  private scratch = Buffer.alloc(256);
+  /** The last result of `findText`. The checks of a message and its limits ask for the same subject. */
+  private recentSubject = noSubject;
+  private recentEntry = -1;
 
-  /** `seed`: random, below 2^32. `ownWords`: what the owner keeps with each subject, 32 bits each. */
-  constructor(seed: number, ownWords = 0) {
+  /** `seed`: random, below 2^32. */
+  constructor(seed: number, rows: 'short' | 'long' = 'short') {
     this.seed = seed | 0;
-    this.entries = new PagedWords(wordsPerEntry + ownWords);
+    this.isLong = rows === 'long';
+    this.entries = new PagedWords(this.isLong ? words.between + 1 : words.firstSize);
     this.tree = new CritBitTree(this);
-  }
-
-  /** The number of subjects. */
-  get size(): number {
-    return this.count;
   }
 
   /** Memory, in bytes. */
@@ -76,67 +101,72 @@ export class SubjectIndex implements KeySource {
 
   /** The entry of a subject; -1: there is none. */
   find(buffer: Buffer, start: number, end: number): number {
-    return this.findHashed(buffer, start, end, this.hash(buffer, start, end));
+    return this.search(buffer, start, end, this.hash(buffer, start, end));
   }
 
-  private findHashed(buffer: Buffer, start: number, end: number, hash: number): number {
-    const table = this.table.tableOf(hash);
-    const mask = table.length - 1;
-    for (let slot = hash & mask; ; slot = (slot + 1) & mask) {
-      const entry = table[slot]! - 1;
-      if (entry < 0) return -1;
-      if (this.entries.get(entry, words.hash) !== hash) continue;
-      if (this.bytes.equals(this.positionOf(entry), buffer, start, end)) return entry;
-    }
-  }
-
-  /** `subject` is latin1. */
-  findText(subject: string): number {
-    return this.find(this.toScratch(subject), 0, subject.length);
-  }
-
-  /** The entry of a subject; a new one, of zeros, when there was none. */
+  /** The entry of a subject; a new one when there was none. */
   ensure(buffer: Buffer, start: number, end: number): number {
     const hash = this.hash(buffer, start, end);
-    const found = this.findHashed(buffer, start, end, hash);
-    return found >= 0 ? found : this.add(this.entries.allocate(), buffer, start, end, hash);
+    const entry = this.search(buffer, start, end, hash);
+    return entry >= 0 ? entry : this.add(this.entries.allocate(), buffer, start, end, hash);
+  }
+
+  /** The same for a subject in latin1. */
+  findText(subject: string): number {
+    if (subject === this.recentSubject) return this.recentEntry;
+    const hash = this.hashText(subject);
+    this.recentSubject = subject;
+    this.recentEntry = this.search(textBytes, 0, subject.length, hash);
+    return this.recentEntry;
+  }
+
+  ensureText(subject: string): number {
+    const entry = this.findText(subject);
+    return entry >= 0 ? entry : this.addText(this.entries.allocate(), subject);
+  }
+
+  private search(buffer: Buffer, start: number, end: number, hash: number): number {
+    const { entries } = this;
+    const table = this.table.tableOf(hash);
+    const mask = table.length - 1;
+    for (let slot = hash & mask; table[slot] !== 0; slot = (slot + 1) & mask) {
+      const entry = table[slot]! - 1;
+      const page = entries.open(entry);
+      if (page[entries.at + words.hash] !== hash) continue;
+      if (this.bytes.equals(page[entries.at + words.position]! - 1, buffer, start, end))
+        return entry;
+    }
+    return -1;
   }
 
   /** Announces how many subjects are about to be added to an empty index. */
   expect(subjects: number): void {
-    if (this.count === 0) this.table.expect(subjects);
+    if (this.size === 0) this.table.expect(subjects);
   }
 
-  ensureText(subject: string): number {
-    return this.ensure(this.toScratch(subject), 0, subject.length);
-  }
-
-  private toScratch(subject: string): Buffer {
-    if (subject.length > this.scratch.length) this.scratch = Buffer.alloc(subject.length * 2);
-    const { scratch } = this;
-    // Short subjects are copied in a loop, because a call into the runtime costs more.
-    if (subject.length > 48) scratch.latin1Write(subject, 0, subject.length);
-    else for (let i = 0; i < subject.length; i++) scratch[i] = subject.charCodeAt(i);
-    return scratch;
+  private addText(entry: number, subject: string): number {
+    const hash = this.hashText(subject);
+    return this.add(entry, textBytes, 0, subject.length, hash);
   }
 
   private add(entry: number, buffer: Buffer, start: number, end: number, hash: number): number {
     this.entries.set(entry, words.position, this.bytes.store(buffer, start, end) + 1);
     this.entries.set(entry, words.hash, hash);
-    this.count++;
+    this.size++;
     this.table.add(entry, hash);
     this.tree.insert(entry);
+    this.recentSubject = noSubject;
     return entry;
   }
 
-  /** Forgets a subject. */
+  /** Forgets a subject. Call it after `edit`, in place of `save`. */
   remove(entry: number): void {
     this.tree.remove(entry);
     this.table.remove(entry, this.entries.get(entry, words.hash));
-    this.bytes.release(this.positionOf(entry));
+    this.bytes.release(this.entries.get(entry, words.position) - 1);
     this.entries.free(entry);
-    this.count--;
-    if (this.count === 0) this.clear();
+    this.recentSubject = noSubject;
+    if (--this.size === 0 && this.rows > keptRowsMax) this.clear();
   }
 
   /**
@@ -149,113 +179,95 @@ export class SubjectIndex implements KeySource {
     this.entries.keepOnly(entries);
     this.bytes.clear();
     this.table.clear();
-    this.count = 0;
+    this.size = 0;
+    this.recentSubject = noSubject;
     for (const watcher of this.watchers) watcher.onCleared();
-    for (const [i, subject] of kept.entries()) {
-      const bytes = this.toScratch(subject);
-      this.add(entries[i]!, bytes, 0, subject.length, this.hash(bytes, 0, subject.length));
-    }
+    for (const [i, subject] of kept.entries()) this.addText(entries[i]!, subject);
   }
 
   // ---- fields ----
 
-  /** The number of messages with this subject. */
+  /** Begins a change of a subject. No other may begin before `save` or `remove`. */
+  edit(entry: number): SubjectRow {
+    if (this.watchers.size > 0 && this.total(entry) > 0)
+      for (const watcher of this.watchers) watcher.onChanging(entry);
+    return this.read(entry, editedRow);
+  }
+
+  /** The result is valid until the next call. */
+  read(entry: number, row = readRow): SubjectRow {
+    const page = this.entries.open(entry);
+    const { at } = this.entries;
+    row.entry = entry;
+    row.total = page[at + words.total]! + page[at + words.total + 1]! * two32;
+    row.firstSequence =
+      page[at + words.firstSequence]! + page[at + words.firstSequence + 1]! * two32;
+    row.lastSequence = page[at + words.lastSequence]! + page[at + words.lastSequence + 1]! * two32;
+    row.firstBlock = page[at + words.firstBlock]!;
+    row.lastBlock = page[at + words.lastBlock]!;
+    if (!this.isLong) return row;
+    row.firstSize = page[at + words.firstSize]!;
+    row.lastSize = page[at + words.lastSize]!;
+    row.between = page[at + words.between]!;
+    return row;
+  }
+
+  save(row: SubjectRow): void {
+    const page = this.entries.open(row.entry);
+    const { at } = this.entries;
+    // A word takes the lower 32 bits of what it is given.
+    page[at + words.total] = row.total;
+    page[at + words.total + 1] = row.total / two32;
+    page[at + words.firstSequence] = row.firstSequence;
+    page[at + words.firstSequence + 1] = row.firstSequence / two32;
+    page[at + words.lastSequence] = row.lastSequence;
+    page[at + words.lastSequence + 1] = row.lastSequence / two32;
+    page[at + words.firstBlock] = row.firstBlock;
+    page[at + words.lastBlock] = row.lastBlock;
+    if (this.isLong) {
+      page[at + words.firstSize] = row.firstSize;
+      page[at + words.lastSize] = row.lastSize;
+      page[at + words.between] = row.between;
+    }
+    if (this.watchers.size > 0) for (const watcher of this.watchers) watcher.onChanged(row.entry);
+  }
+
   total(entry: number): number {
     return this.entries.getWide(entry, words.total);
   }
 
-  setTotal(entry: number, total: number): void {
-    this.entries.setWide(entry, words.total, total);
+  firstSequence(entry: number): number {
+    return this.entries.getWide(entry, words.firstSequence);
+  }
+
+  lastSequence(entry: number): number {
+    return this.entries.getWide(entry, words.lastSequence);
   }
 
   firstBlock(entry: number): number {
     return this.entries.get(entry, words.firstBlock);
   }
 
-  setFirstBlock(entry: number, block: number): void {
-    this.entries.set(entry, words.firstBlock, block);
-  }
-
   lastBlock(entry: number): number {
     return this.entries.get(entry, words.lastBlock);
   }
 
-  setLastBlock(entry: number, block: number): void {
-    this.entries.set(entry, words.lastBlock, block);
-  }
-
-  /** 0: not known. */
-  firstSequence(entry: number): number {
-    return this.entries.getWide(entry, words.firstSequence);
-  }
-
-  setFirstSequence(entry: number, sequence: number): void {
-    this.entries.setWide(entry, words.firstSequence, sequence);
-  }
-
-  /** 0: not known. */
-  lastSequence(entry: number): number {
-    return this.entries.getWide(entry, words.lastSequence);
-  }
-
-  setLastSequence(entry: number, sequence: number): void {
-    this.entries.setWide(entry, words.lastSequence, sequence);
-  }
-
-  /** A word of the owner; 0 in a new entry. */
-  own(entry: number, word: number): number {
-    return this.entries.get(entry, wordsPerEntry + word);
-  }
-
-  setOwn(entry: number, word: number, value: number): void {
-    this.entries.set(entry, wordsPerEntry + word, value);
-  }
-
-  // ---- bytes ----
-
   /** The subject, decoded as latin1. */
   subject(entry: number): string {
-    const start = this.keyStart(entry);
-    return this.keyBuffer(entry).latin1Slice(start, start + this.keyLength(entry));
+    const { buffer, start, length } = this.key(entry);
+    return buffer.latin1Slice(start, start + length);
   }
 
-  /** The memory that holds the subject, from `keyStart` on; valid until the next change. */
-  keyBuffer(entry: number): Buffer {
-    return this.bytes.chunk(this.positionOf(entry));
+  key(entry: number): Slot {
+    return this.bytes.at(this.entries.get(entry, words.position) - 1);
   }
-
-  keyStart(entry: number): number {
-    return this.bytes.offset(this.positionOf(entry));
-  }
-
-  keyLength(entry: number): number {
-    return this.bytes.length(this.positionOf(entry));
-  }
-
-  private positionOf(entry: number): number {
-    return this.entries.get(entry, words.position) - 1;
-  }
-
-  // ---- watchers ----
 
   watch(watcher: SubjectWatcher): void {
     this.watchers.add(watcher);
-    this.isWatched = true;
   }
 
   unwatch(watcher: SubjectWatcher): void {
     this.watchers.delete(watcher);
-    this.isWatched = this.watchers.size > 0;
-  }
-
-  /** Notifies the watchers that the owner's data for the subject is about to change. */
-  changing(entry: number): void {
-    for (const watcher of this.watchers) watcher.onChanging(entry);
-  }
-
-  /** It has changed; not to be called for a subject that was removed. */
-  changed(entry: number): void {
-    for (const watcher of this.watchers) watcher.onChanged(entry);
   }
 
   // ---- iterating ----
@@ -286,12 +298,9 @@ export class SubjectIndex implements KeySource {
     return end;
   }
 
-  /** All entries in no order; `visit` may remove and add, and returns false to stop. */
-  forEach(visit: (entry: number) => boolean | undefined): void {
-    for (let entry = 0; entry < this.entries.rows; entry++) {
-      if (this.entries.get(entry, words.position) === 0) continue;
-      if (visit(entry) === false) return;
-    }
+  /** All entries in no order. */
+  forEach(visit: (entry: number) => void): void {
+    this.visitAll(0, this.rows, visit);
   }
 
   /**
@@ -307,7 +316,7 @@ export class SubjectIndex implements KeySource {
         if (entry >= 0) found.add(entry);
         continue;
       }
-      if (this.count > left && this.isPrefixOfAll(filter)) return undefined;
+      if (this.size > left && this.isPrefixOfAll(filter)) return undefined;
       const cursor = this.cursor(filter);
       for (let entry = cursor.next(); entry >= 0; entry = cursor.next()) {
         if (left-- === 0) return undefined;
@@ -333,8 +342,8 @@ export class SubjectIndex implements KeySource {
   }
 
   isMatch(entry: number, test: SubjectTest): boolean {
-    const start = this.keyStart(entry);
-    return test.matches(this.keyBuffer(entry), start, start + this.keyLength(entry));
+    const { buffer, start, length } = this.key(entry);
+    return test.matches(buffer, start, start + length);
   }
 
   /** Iterates lazily, in byte order, over the entries whose subject matches. It may also return some that do not. */
@@ -344,7 +353,19 @@ export class SubjectIndex implements KeySource {
 
   private hash(buffer: Buffer, start: number, end: number): number {
     let hash = this.seed;
-    for (let i = start; i < end; i++) hash = Math.imul(hash ^ buffer[i]!, 0x01000193);
+    for (let i = start; i < end; i++) hash = Math.imul(hash ^ buffer[i]!, hashFactor);
+    return mixHash(hash);
+  }
+
+  /** The same hash. It copies the subject to `textBytes` on the way. */
+  private hashText(subject: string): number {
+    if (subject.length > textBytes.length) textBytes = Buffer.alloc(subject.length * 2);
+    const bytes = textBytes;
+    let hash = this.seed;
+    for (let i = 0; i < subject.length; i++) {
+      bytes[i] = subject.charCodeAt(i);
+      hash = Math.imul(hash ^ bytes[i]!, hashFactor);
+    }
     return mixHash(hash);
   }
 }

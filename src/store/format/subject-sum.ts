@@ -1,6 +1,6 @@
 /**
- * A sum over all matching subjects that is made in pieces while subjects change. Whoever changes a subject says so
- * before and after (`SubjectIndex.changing`, `changed`), which corrects the sum for subjects that were counted
+ * A sum over all matching subjects that is made in pieces while subjects change. The index reports each change
+ * before and after it (`SubjectIndex.edit`, `save`), which corrects the sum for subjects that were counted
  * already. So at the end it is what a sum in one go would be at that moment.
  */
 import type { SubjectFilter, SubjectTest } from './subject-filter.ts';

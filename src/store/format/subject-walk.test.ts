@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import * as fc from '../../base/test-support/fast-check.ts';
 import { matchesSubject } from '../../subject/match.ts';
+import { setFields } from '../test-support/set-fields.ts';
 import { SubjectFilter } from './subject-filter.ts';
 import { SubjectIndex } from './subject-index.ts';
 import { SubjectSum } from './subject-sum.ts';
@@ -17,7 +18,7 @@ const filters = fc
 
 function indexOf(all: Iterable<string>): SubjectIndex {
   const index = new SubjectIndex(1);
-  for (const subject of all) index.ensureText(subject);
+  for (const subject of all) setFields(index, index.ensureText(subject), { total: 1 });
   return index;
 }
 
@@ -48,14 +49,14 @@ test('a sum that begins in order is right, whatever comes and goes meanwhile', a
       const toggle = (subject: string): void => {
         const entry = index.ensureText(subject);
         if (there.delete(subject)) {
-          index.changing(entry);
+          index.edit(entry);
           index.remove(entry);
         } else {
           there.add(subject);
-          index.changed(entry);
+          setFields(index, entry, { total: 1 });
         }
       };
-      const sum = new SubjectSum(index, filter, (entry) => index.keyLength(entry), filter);
+      const sum = new SubjectSum(index, filter, (entry) => index.key(entry).length, filter);
       index.watch(sum);
       const left = [...changes];
       while (sum.advance(8)) left.splice(0, 8).forEach(toggle);

@@ -8,25 +8,14 @@ import type { MemoryState } from './memory-state.ts';
 export class AppliedLog implements AppliedMessages {
   readonly found = new FoundMsg();
   readonly index: SubjectIndex;
+  readonly counts: AppliedMessages['counts'];
   private readonly state: MemoryState;
   private readonly reads: MemoryReads;
 
   constructor(state: MemoryState, reads: MemoryReads) {
-    this.state = state;
+    this.state = this.counts = state;
     this.reads = reads;
     this.index = state.index;
-  }
-
-  get msgs(): number {
-    return this.state.msgs;
-  }
-
-  get bytes(): number {
-    return this.state.bytes;
-  }
-
-  get lastSequence(): number {
-    return this.state.last;
   }
 
   has(sequence: number): boolean {

@@ -61,7 +61,7 @@ export class MemoryReads implements LastMatchesHost {
     for (let found: number | undefined; found === undefined && isWanted?.() !== false;) {
       await this.questions.turns.next();
       found = this.nextMatch(at, set);
-      at = found === undefined ? this.searched : found < 0 ? this.state.last + 1 : found;
+      at = found === undefined ? this.searched : found < 0 ? this.state.lastSequence + 1 : found;
     }
     this.sets.keep(set).noteSearched(from, at);
   }
@@ -114,9 +114,8 @@ export class MemoryReads implements LastMatchesHost {
     const { index, log } = this.state;
     log.load(scratch);
     const { buffer, subjectStart, subjectEnd } = scratch;
-    const start = index.keyStart(entry);
-    const key = index.keyBuffer(entry);
-    if (subjectEnd - subjectStart !== index.keyLength(entry)) return false;
+    const { buffer: key, start, length } = index.key(entry);
+    if (subjectEnd - subjectStart !== length) return false;
     for (let at = subjectStart; at < subjectEnd; at++) {
       if (buffer[at] !== key[start + at - subjectStart]) return false;
     }
@@ -148,7 +147,7 @@ export class MemoryReads implements LastMatchesHost {
   last(filter: string): number | undefined {
     const { state } = this;
     const set = this.sets.ofOne(filter);
-    if (set.all) return state.msgs === 0 ? 0 : Math.max(0, state.log.previous(state.last));
+    if (set.all) return state.msgs === 0 ? 0 : Math.max(0, state.log.previous(state.lastSequence));
     return set.wild ? this.lasts.find(set) : this.lastOfSubject(filter);
   }
 
@@ -165,7 +164,7 @@ export class MemoryReads implements LastMatchesHost {
   }
 
   get lastSequence(): number {
-    return this.state.last;
+    return this.state.lastSequence;
   }
 
   has(sequence: number): boolean {
@@ -173,7 +172,7 @@ export class MemoryReads implements LastMatchesHost {
   }
 
   lastAbove(sequence: number, set: FilterSet): number {
-    const { log, last } = this.state;
+    const { log, lastSequence: last } = this.state;
     for (let at = log.previous(last); at > sequence; at = log.previous(at - 1)) {
       if (this.isMatch(set)) return at;
     }
@@ -192,10 +191,12 @@ export class MemoryReads implements LastMatchesHost {
     const { state } = this;
     const { index } = state;
     const set = this.sets.of(filters);
-    const tellTotal = (total: number): void => tell({ total, through: state.last });
-    if (from > state.last) return tellTotal(0);
+    const tellTotal = (total: number): void => tell({ total, through: state.lastSequence });
+    if (from > state.lastSequence) return tellTotal(0);
     if (!lastsOnly && (set.all || index.allMatch(set.filters))) {
-      return tellTotal(from <= state.first ? state.msgs : state.log.count(from, state.last));
+      return tellTotal(
+        from <= state.first ? state.msgs : state.log.count(from, state.lastSequence),
+      );
     }
     const worthOf = lastsOnly
       ? (entry: number) => (index.lastSequence(entry) >= from ? 1 : 0)
@@ -270,7 +271,7 @@ export function deletedRanges(
   visit: (first: number, last: number) => boolean,
   from: number,
 ): void {
-  const { log, last } = state;
+  const { log, lastSequence: last } = state;
   if (state.msgs === last - state.first + 1) return;
   for (let at = Math.max(from, state.first); at <= last;) {
     const missing = log.nextMissing(at);

@@ -1,5 +1,5 @@
 /**
- * Hot: what is applied in a memory store. The log holds staged messages as well, above `last`; here they
+ * Hot: what is applied in a memory store. The log holds staged messages as well, above `lastSequence`; here they
  * become visible (`show`), and messages go (`removeFound`). Budget: no allocation but the subject for the listener.
  */
 import { SubjectIndex } from '../format/subject-index.ts';
@@ -12,7 +12,7 @@ export class MemoryState {
   msgs = 0;
   bytes = 0;
   first = 1;
-  last = 0;
+  lastSequence = 0;
   lastTimeHi = 0;
   lastTimeLo = 0;
   /** Whether the message that `removeFound` removed was the only one of its subject. */
@@ -25,37 +25,33 @@ export class MemoryState {
 
   /** Moves the log's cursor; false when there is no such visible message. */
   find(sequence: number): boolean {
-    return sequence <= this.last && this.log.find(sequence);
+    return sequence <= this.lastSequence && this.log.find(sequence);
   }
 
   /** The lowest visible sequence from `from` on; -1: none. The cursor is on it. */
   next(from: number): number {
-    if (from > this.last) return -1;
+    if (from > this.lastSequence) return -1;
     const sequence = this.log.next(Math.max(from, this.first));
-    return sequence > this.last ? -1 : sequence;
+    return sequence > this.lastSequence ? -1 : sequence;
   }
 
-  /** A message of the log becomes visible. Returns its size; the cursor is somewhere else afterwards. */
-  show(sequence: number): number {
+  /** A message of the log becomes visible. The cursor is somewhere else afterwards. */
+  show(sequence: number): void {
     const { log, index, scratch } = this;
     if (!log.find(sequence)) throw new Error(`message ${sequence} was staged and is not there`);
     const { size } = log;
     log.load(scratch);
-    const entry = index.ensure(scratch.buffer, scratch.subjectStart, scratch.subjectEnd);
-    const total = index.total(entry);
-    if (index.isWatched && total > 0) index.changing(entry);
-    if (total === 0) index.setFirstSequence(entry, sequence);
-    else this.link(index.lastSequence(entry), sequence);
-    index.setTotal(entry, total + 1);
-    index.setLastSequence(entry, sequence);
-    if (index.isWatched) index.changed(entry);
+    const row = index.edit(index.ensure(scratch.buffer, scratch.subjectStart, scratch.subjectEnd));
+    if (row.total++ === 0) row.firstSequence = sequence;
+    else this.link(row.lastSequence, sequence);
+    row.lastSequence = sequence;
+    index.save(row);
     if (this.msgs === 0) this.first = sequence;
     this.msgs++;
     this.bytes += size;
-    this.last = sequence;
+    this.lastSequence = sequence;
     this.lastTimeHi = scratch.timeHi;
     this.lastTimeLo = scratch.timeLo;
-    return size;
   }
 
   /** Links two consecutive messages of a subject. 0 marks an end of the list. */
@@ -71,24 +67,16 @@ export class MemoryState {
     const { sequence, before, after, size } = log;
     log.load(scratch);
     const subject = scratch.subject();
-    const entry = index.find(scratch.buffer, scratch.subjectStart, scratch.subjectEnd);
-    const total = index.total(entry) - 1;
-    this.removedOnly = total === 0;
-    if (index.isWatched) {
-      index.changing(entry);
-      log.find(sequence);
-    }
-    if (total === 0) index.remove(entry);
-    else {
-      index.setTotal(entry, total);
-      if (before === 0) index.setFirstSequence(entry, after);
-      if (after === 0) index.setLastSequence(entry, before);
-    }
+    const row = index.edit(index.find(scratch.buffer, scratch.subjectStart, scratch.subjectEnd));
+    this.removedOnly = --row.total === 0;
+    if (before === 0) row.firstSequence = after;
+    if (after === 0) row.lastSequence = before;
+    // A watcher of the index may have moved the cursor.
+    if (log.sequence !== sequence) log.find(sequence);
     log.remove(erase);
-    if (total > 0) {
-      this.link(before, after);
-      if (index.isWatched) index.changed(entry);
-    }
+    this.link(before, after);
+    if (this.removedOnly) index.remove(row.entry);
+    else index.save(row);
     this.msgs--;
     this.bytes -= size;
     if (sequence === this.first) this.moveFirst();
@@ -97,13 +85,13 @@ export class MemoryState {
 
   private moveFirst(): void {
     const next = this.msgs === 0 ? -1 : this.next(this.first + 1);
-    this.first = next < 0 ? this.last + 1 : next;
+    this.first = next < 0 ? this.lastSequence + 1 : next;
   }
 
   /** Sequences up to `through` are skipped. */
   skip(through: number): void {
-    if (through <= this.last) return;
-    this.last = through;
+    if (through <= this.lastSequence) return;
+    this.lastSequence = through;
     if (this.msgs === 0) this.first = through + 1;
   }
 
@@ -112,8 +100,8 @@ export class MemoryState {
     this.index.clear();
     this.msgs = 0;
     this.bytes = 0;
-    this.first = this.last + 1;
-    return this.log.takeThrough(this.last);
+    this.first = this.lastSequence + 1;
+    return this.log.takeThrough(this.lastSequence);
   }
 
   clear(): void {
@@ -121,6 +109,6 @@ export class MemoryState {
     this.index.clear();
     this.msgs = 0;
     this.bytes = 0;
-    this.first = this.last + 1;
+    this.first = this.lastSequence + 1;
   }
 }

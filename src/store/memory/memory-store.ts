@@ -2,7 +2,7 @@
  * The memory store: the contract of stream-store.ts without a disk. It takes part in the committer's batches with
  * no bytes, so that the order of what becomes visible is the one of staging, across all streams.
  *
- * A staged message is copied into the log at once, above `last`, where nobody sees it; committing makes it visible.
+ * A staged message is copied into the log at once, above the last sequence, where nobody sees it; committing makes it visible.
  * All else that is staged waits in a queue, and store/changes/ decides what is removed. When a batch fails, the log is cut
  * back to what is visible.
  *
@@ -14,9 +14,9 @@
 
 import type { Clock, Random, Scheduler } from '../../platform/clock.ts';
 import { workTurns } from '../../platform/work-turns.ts';
-import { reasonOf, removalFlags, stagedKinds } from '../changes/staged-queue.ts';
+import type { StagedChange } from '../changes/staged-queue.ts';
 import { StagedStream } from '../changes/staged-stream.ts';
-import type { Removals, SearchResult } from '../changes/store-backend.ts';
+import type { ChangeApplier, Removals, SearchResult } from '../changes/store-backend.ts';
 import { StreamChanges } from '../changes/stream-changes.ts';
 import type { CommitParticipant, Committer } from '../committer.ts';
 import { isDeleteMarker } from '../delete-marker.ts';
@@ -64,7 +64,9 @@ export function openMemoryStore(
   return Promise.resolve(new MemoryStreamStore(parts, config, listener));
 }
 
-export class MemoryStreamStore implements StreamStore, CommitParticipant, ExpiryTarget {
+export class MemoryStreamStore
+  implements StreamStore, CommitParticipant, ChangeApplier<never>, ExpiryTarget
+{
   readonly storage = 'memory';
   listener: StoreListener;
   private readonly committer: Committer;
@@ -76,13 +78,11 @@ export class MemoryStreamStore implements StreamStore, CommitParticipant, Expiry
   private readonly changes: StreamChanges;
   private readonly snapshots = new Snapshots();
   private readonly copies = new KeptCopies(this.snapshots);
-  /** The bytes of the staged messages. */
-  stagedBytes = 0;
   tailSequence = 0;
   /** The last sequence ever assigned, including those of lost messages. */
-  private givenSequence = 0;
-  private tailTimeHi = 0;
-  private tailTimeLo = 0;
+  stagedLastSequence = 0;
+  stagedLastTimeHi = 0;
+  stagedLastTimeLo = 0;
   private readonly expiry: MemoryExpiry;
   private readonly schedules = new Schedules();
   private readonly markersDue = new Set<string>();
@@ -116,7 +116,7 @@ export class MemoryStreamStore implements StreamStore, CommitParticipant, Expiry
 
   private removals(): Removals {
     return {
-      removeFound: (found, reason) => this.stream.pushRemoval(found, reason, 0, undefined),
+      removeFound: (found, reason) => void this.stream.pushRemoval(found, reason),
       remove: (sequence, reason, erase) => this.remove(sequence, reason, erase),
       removeAll: () => this.removeAll(),
       skip: (through) => this.stageSkip(through, 0, 0),
@@ -130,24 +130,16 @@ export class MemoryStreamStore implements StreamStore, CommitParticipant, Expiry
 
   /** Sets the first sequence of an empty store. */
   private startAt(first: number): void {
-    this.stored.last = first - 1;
+    this.stored.lastSequence = first - 1;
     this.stored.first = first;
     this.tailSequence = first - 1;
-    this.givenSequence = first - 1;
+    this.stagedLastSequence = first - 1;
   }
 
   // ---- the tail ----
 
-  get stagedLastSequence(): number {
-    return this.givenSequence;
-  }
-
-  get stagedLastTimeHi(): number {
-    return this.tailTimeHi;
-  }
-
-  get stagedLastTimeLo(): number {
-    return this.tailTimeLo;
+  get stagedBytes(): number {
+    return this.stream.stagedBytes;
   }
 
   get memoryBytes(): number {
@@ -191,37 +183,33 @@ export class MemoryStreamStore implements StreamStore, CommitParticipant, Expiry
   // ---- staging ----
 
   stage(msg: NewMsg): number {
-    const sequence = msg.sequence === 0 ? this.givenSequence + 1 : msg.sequence;
+    const sequence = msg.sequence === 0 ? this.stagedLastSequence + 1 : msg.sequence;
     if (sequence <= this.tailSequence)
       throw new RangeError(`sequence ${sequence} was given before`);
     const { subject, header, payload, timeHi, timeLo } = msg;
     this.stored.log.append(sequence, subject, header, payload, timeHi, timeLo, msg.expiresSeconds);
     const size = subject.length + (header?.length ?? 0) + payload.length + messageOverhead;
-    const { queue } = this.stream;
-    const slot = this.stream.pushMessage(sequence, subject, size, undefined, false);
-    queue.scheduleHis[slot] = msg.scheduleHi;
-    queue.scheduleLos[slot] = msg.scheduleLo;
-    this.stagedBytes += size;
+    const change = this.stream.pushMessage(msg, sequence, size);
     this.given(sequence);
-    this.tailTimeHi = timeHi;
-    this.tailTimeLo = timeLo;
-    this.changes.onMessage(sequence, subject, size);
+    this.stagedLastTimeHi = timeHi;
+    this.stagedLastTimeLo = timeLo;
+    this.changes.enforcement.onMessage(change);
     return sequence;
   }
 
   private given(sequence: number): void {
     this.tailSequence = sequence;
-    if (sequence > this.givenSequence) this.givenSequence = sequence;
+    if (sequence > this.stagedLastSequence) this.stagedLastSequence = sequence;
   }
 
   stageSkip(through: number, timeHi: number, timeLo: number): void {
     if (through <= this.tailSequence) return;
     this.given(through);
     if (timeHi !== 0 || timeLo !== 0) {
-      this.tailTimeHi = timeHi;
-      this.tailTimeLo = timeLo;
+      this.stagedLastTimeHi = timeHi;
+      this.stagedLastTimeLo = timeLo;
     }
-    this.stream.pushSkip(through, timeHi, timeLo, undefined);
+    this.stream.pushSkip(through, timeHi, timeLo);
   }
 
   stageRemove(sequence: number, reason: RemovalReason, erase = false): boolean {
@@ -231,7 +219,7 @@ export class MemoryStreamStore implements StreamStore, CommitParticipant, Expiry
   private remove(sequence: number, reason: RemovalReason, erase: boolean): SearchResult {
     const { applied, stream } = this;
     if (applied.take(sequence) === 'none') return 'none';
-    stream.pushRemoval(applied.found, reason, erase ? removalFlags.erases : 0, undefined);
+    stream.pushRemoval(applied.found, reason).erases = erase;
     return 'ok';
   }
 
@@ -240,12 +228,12 @@ export class MemoryStreamStore implements StreamStore, CommitParticipant, Expiry
     const { stored } = this;
     if (this.listener.onPurged === undefined) return undefined;
     return this.stream.purgeAll(this.tailSequence, () => {
-      const { msgs, bytes, last } = stored;
+      const { msgs, bytes, lastSequence } = stored;
       const taken = stored.takeMessages();
       if (!this.snapshots.isEmpty) keepLog(taken, this.snapshots);
       this.expiry.clear();
       this.schedules.clear();
-      this.listener.onPurged?.(last, msgs, bytes);
+      this.listener.onPurged?.(lastSequence, msgs, bytes);
     });
   }
 
@@ -295,90 +283,45 @@ export class MemoryStreamStore implements StreamStore, CommitParticipant, Expiry
   // ---- committing ----
 
   collect(): void {
-    const { queue } = this.stream;
     this.changes.onCollect();
-    queue.collected = queue.tail;
+    this.stream.queue.collect(this.stream.queue.length);
   }
 
   onCommitted(): void {
-    const { stream } = this;
-    const { queue } = stream;
-    const end = queue.collected;
     this.changes.onCommitted();
-    this.listener.onApplying?.(true);
-    while (queue.head < end) {
-      const at = queue.head & queue.mask;
-      stream.onLeaving(at);
-      this.apply(at);
-      queue.shift();
-    }
-    this.listener.onApplying?.(false);
+    this.stream.applyCollected(this, this);
     this.offerMarkers();
     this.listener.onCommitted();
   }
 
   onFailed(error: Error): void {
     const { stored } = this;
-    stored.log.truncate(stored.last);
-    this.tailSequence = stored.last;
-    this.tailTimeHi = stored.lastTimeHi;
-    this.tailTimeLo = stored.lastTimeLo;
-    this.stagedBytes = 0;
+    stored.log.truncate(stored.lastSequence);
+    this.tailSequence = stored.lastSequence;
+    this.stagedLastTimeHi = stored.lastTimeHi;
+    this.stagedLastTimeLo = stored.lastTimeLo;
     this.expiry.rewind();
     this.schedules.release();
     this.changes.drop(error, this.config);
     this.listener.onFailed(error);
   }
 
-  private apply(at: number): void {
-    const { queue } = this.stream;
-    const sequence = queue.sequences[at]!;
-    switch (queue.kinds[at]) {
-      case stagedKinds.message:
-        this.applyMessage(
-          sequence,
-          queue.subjects[at]!,
-          queue.scheduleHis[at]!,
-          queue.scheduleLos[at]!,
-        );
-        break;
-      case stagedKinds.skip:
-        this.applySkip(sequence, queue.his[at]!, queue.los[at]!);
-        break;
-      case stagedKinds.remove:
-        if (this.stored.find(sequence)) {
-          const erase = (queue.flags[at]! & removalFlags.erases) !== 0;
-          this.removeFound(sequence, reasonOf(queue.reasons[at]!), erase);
-        }
-        break;
-      default:
-        this.listener.onApplying?.(false);
-        queue.actions[at]?.run();
-        this.listener.onApplying?.(true);
-    }
-  }
-
-  private applyMessage(sequence: number, subject: string, hi: number, lo: number): void {
-    const size = this.stored.show(sequence);
-    this.stagedBytes -= size;
-    this.watch(sequence, subject, hi, lo);
-    this.listener.onStored(sequence, subject, size);
-  }
-
-  /** Registers the expiry and the schedule of a message. */
-  private watch(sequence: number, subject: string, hi: number, lo: number): void {
+  applyMessage({ sequence, subject, size, scheduleHi, scheduleLo }: StagedChange): void {
     const { log } = this.stored;
+    this.stored.show(sequence);
     log.find(sequence);
     this.expiry.add(sequence, log.expiresAt);
-    if (hi !== 0 || lo !== 0) this.schedules.add(sequence, subject, hi, lo);
+    if (scheduleHi !== 0 || scheduleLo !== 0)
+      this.schedules.add(sequence, subject, scheduleHi, scheduleLo);
     else if (this.config.allowMsgSchedules) {
       log.find(sequence);
       log.load(this.scratch);
       this.schedules.noteMessage(subject, this.scratch.header());
     }
+    this.listener.onStored(sequence, subject, size);
   }
 
-  private applySkip(through: number, hi: number, lo: number): void {
+  applySkip({ sequence: through, timeHi: hi, timeLo: lo }: StagedChange): void {
     const { stored } = this;
     stored.skip(through);
     if (hi === 0 && lo === 0) return;
@@ -386,9 +329,9 @@ export class MemoryStreamStore implements StreamStore, CommitParticipant, Expiry
     stored.lastTimeLo = lo;
   }
 
-  /** Removes the message at the log's cursor. */
-  private removeFound(sequence: number, reason: RemovalReason, erase: boolean): void {
+  applyRemoval({ sequence, reason, erases: erase }: StagedChange): void {
     const { stored, config } = this;
+    if (!stored.find(sequence)) return;
     const { size, expiresSeconds } = stored.log;
     const aged = reason === 'age' || reason === 'ttl';
     const wantsMarker = aged && config.subjectDeleteMarkerTtlNs > 0n && !this.foundIsMarker();
@@ -419,7 +362,7 @@ export class MemoryStreamStore implements StreamStore, CommitParticipant, Expiry
 
   state(): StoreState {
     const { stored } = this;
-    const { msgs, bytes, first, last, lastTimeHi, lastTimeLo } = stored;
+    const { msgs, bytes, first, lastSequence: last, lastTimeHi, lastTimeLo } = stored;
     const found = msgs > 0 && stored.find(first);
     return {
       msgs,
@@ -498,7 +441,7 @@ export class MemoryStreamStore implements StreamStore, CommitParticipant, Expiry
   async sequenceFromTime(timeHi: number, timeLo: number): Promise<number> {
     const { stored } = this;
     const sequence = stored.log.firstSince(timeHi, timeLo);
-    return sequence < 0 || sequence > stored.last ? stored.last + 1 : sequence;
+    return sequence < 0 || sequence > stored.lastSequence ? stored.lastSequence + 1 : sequence;
   }
 
   deletedRanges(visit: (first: number, last: number) => boolean, from = 0): void {
@@ -529,7 +472,6 @@ export class MemoryStreamStore implements StreamStore, CommitParticipant, Expiry
   async destroy(): Promise<void> {
     this.snapshots.close();
     this.changes.abandon(this.config);
-    this.stagedBytes = 0;
     this.expiry.clear();
     this.schedules.clear();
     this.stored.clear();

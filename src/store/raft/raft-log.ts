@@ -24,6 +24,7 @@ import {
 import type { StoreKeys } from '../file/store-keys.ts';
 import { StoreFormatError } from '../format/format-error.ts';
 import { blockFileName, blockKeyFileName, blockNumber, storeNames } from '../format/meta-files.ts';
+import { StoredMsg } from '../stored-msg.ts';
 import { LogBlock } from './log-block.ts';
 import type { RaftGroupParts } from './raft-group-parts.ts';
 
@@ -343,19 +344,7 @@ function walk(block: LogBlock, bytes: Buffer, judge: (entry: FoundEntry) => Judg
   return at;
 }
 
-const offsets = {
-  buffer: Buffer.alloc(0),
-  sequence: 0,
-  timeHi: 0,
-  timeLo: 0,
-  subjectStart: 0,
-  subjectEnd: 0,
-  headerStart: 0,
-  headerEnd: 0,
-  payloadStart: 0,
-  payloadEnd: 0,
-  isStub: false,
-};
+const offsets = new StoredMsg();
 
 function payloadAt(buffer: Buffer, view: DataView, at: number): Buffer {
   fillMsg({ buffer, view }, at, offsets);

@@ -34,12 +34,8 @@ interface Span {
 
 /** The open snapshots of one store. */
 export class Snapshots {
-  private readonly open = new Set<Snapshot>();
+  readonly open = new Set<Snapshot>();
   private isClosed = false;
-
-  get isEmpty(): boolean {
-    return this.open.size === 0;
-  }
 
   take(live: LiveMessages, filters: readonly string[], set: FilterSet, through: number): Snapshot {
     const snapshot = new Snapshot(live, filters, set, through, this.open);

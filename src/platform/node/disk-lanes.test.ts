@@ -30,3 +30,11 @@ test('a disk that hangs leaves threads for names, signatures and the JWTs of acc
   };
   assert.equal(await within(nodeTimers, 20_000, logIn()), 'claims');
 });
+
+test('a call whose arguments Node refuses gives its thread back', async () => {
+  const refused = Array.from({ length: 300 }, () =>
+    assert.rejects(nodeDisk.unlink('no\0name'), { code: 'ERR_INVALID_ARG_VALUE' }),
+  );
+  const synced = Promise.all(refused).then(() => nodeDisk.syncDirectory(tmpdir()));
+  assert.notEqual(await within(nodeTimers, 20_000, synced), undefined);
+});

@@ -78,10 +78,7 @@ const diskOn = (lane: DiskLane): Disk => ({
       lane.inPool<string>((done) => fs.mkdir(path, { recursive, mode: permissions }, done)));
   },
   rmdir: (path, isEmptied) =>
-    whenClosed(
-      () => lane.inPool((done) => fs.rmdir(path, done)),
-      isEmptied,
-    ),
+    whenClosed(() => lane.inPool((done) => fs.rmdir(path, done)), isEmptied),
   readdir: (path) =>
     lane.thread.run('readdir', path) ?? lane.inPool<string[]>((done) => fs.readdir(path, done)),
   stat: (path) => statOrUndefined(lane, path),

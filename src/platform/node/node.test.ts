@@ -85,6 +85,17 @@ test('what a callback leaves for the end of the turn runs after all that were as
   assert.deepEqual(order, ['first', 'yield', 'last', 'end of turn', 'from yield']);
 });
 
+test('end-of-turn work that throws does not take other work with it', async (t) => {
+  const thrown: string[] = [];
+  process.setUncaughtExceptionCaptureCallback((error) => thrown.push((error as Error).message));
+  t.after(() => process.setUncaughtExceptionCaptureCallback(null));
+  let hasRun = false;
+  platform.scheduler.endOfTurn(() => assert.fail('planted'));
+  platform.scheduler.endOfTurn(() => (hasRun = true));
+  for (let turn = 0; turn < 2; turn++) await new Promise((resolve) => setImmediate(resolve));
+  assert.deepEqual([thrown, hasRun], [['planted'], true]);
+});
+
 test('below is uniform for small and large n', () => {
   const counts = [0, 0, 0];
   for (let i = 0; i < 30_000; i++) {

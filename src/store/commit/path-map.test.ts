@@ -31,3 +31,10 @@ test('keeps the order in which paths were set last, and nothing of deleted ones'
   for (const path of ['a/b', 'a/c/d']) map.delete(path);
   assert.deepEqual(map, new PathMap());
 });
+
+test('lists what is directly in a directory, also in the topmost one', () => {
+  const map = new PathMap<number>();
+  for (const path of ['a/b', 'a/c/d', 'e']) map.set(path, 1);
+  assert.deepEqual([...map.childrenOf('a')], ['a/b', 'a/c']);
+  assert.deepEqual([...map.childrenOf('')], ['a', 'e']);
+});

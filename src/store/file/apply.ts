@@ -1,6 +1,6 @@
 /**
  * Hot: applies committed changes to the state of the stream. It decides nothing and never needs the disk. Budget: no
- * allocation per message. Measured as in staging.ts: 0.2 µs, 0.6 µs with 100,000 subjects.
+ * allocation per message, and one search for its subject.
  */
 import type { StagedChange } from '../changes/staged-queue.ts';
 import type { ChangeApplier } from '../changes/store-backend.ts';
@@ -90,7 +90,7 @@ export class Applier implements ChangeApplier<Segment> {
     if (tombstone !== undefined) this.markApplied(tombstone.block);
     const block = core.blockOf(sequence);
     if (block === undefined) return;
-    if (!core.snapshots.isEmpty && !change.erases) this.host.keep(block, sequence);
+    if (core.snapshots.open.size > 0 && !change.erases) this.host.keep(block, sequence);
     // A limit always removes the oldest message of a subject.
     const firstBlock = reason === 'limit' ? block.number : 0;
     if (reason === 'limit' && sequence === block.firstSequence && block === core.head)

@@ -71,7 +71,7 @@ export class FileStreamStore extends WholeReads implements StreamStore {
   // ---- staging ----
 
   get stagedLastSequence(): number {
-    return this.staging.lastGiven;
+    return Math.max(this.staging.lastRecord, this.staging.lastLost);
   }
 
   get tailSequence(): number {

@@ -31,7 +31,7 @@ export class KeptBlocks {
 
   /** All messages of the block, or those through a sequence, are about to be removed. */
   keepAll(block: Block, through = block.lastSequence): void {
-    if (this.parts.snapshots.isEmpty) return;
+    if (this.parts.snapshots.open.size === 0) return;
     for (let first = block.nextLive(1); first > 0 && first <= through;) {
       const gap = block.deleted?.next(first) ?? -1;
       const last = Math.min(through, gap < 0 ? block.lastSequence : gap - 1);

@@ -244,7 +244,8 @@ export function fillMsg({ buffer, view }: RecordMemory, at: number, into: Stored
 export function fillFound({ buffer, view }: RecordMemory, at: number, into: FoundMsg): void {
   const start = at + subjectAt;
   into.subject = buffer.latin1Slice(start, start + view.getUint16(at + 20, true));
-  into.size = messageSizeAt(view, at);
+  const isStub = (view.getUint32(at + 8, true) & stubBit) !== 0;
+  into.size = isStub ? messageSizeAt(view, at) : view.getUint32(at, true) & 0x7fff_ffff;
   into.timeHi = view.getUint32(at + 16, true);
   into.timeLo = view.getUint32(at + 12, true);
 }

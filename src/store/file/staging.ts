@@ -1,9 +1,6 @@
 /**
  * Hot: what is staged and not applied yet. The bytes of the records go to the end of the block, their meaning into the
  * queue. Budget of `stage`: one copy of the message and one checksum, no object.
- *
- * There are two last sequences: `lastGiven` is never used again, even if its commit failed; `lastRecord` is the last
- * one that has a record, staged or applied.
  */
 
 import { InvariantError } from '../../base/invariant.ts';
@@ -29,8 +26,10 @@ import type { Tail } from './tail.ts';
 export class Staging {
   readonly stream: StagedStream<Segment>;
   readonly queue: StagedQueue<Segment>;
-  lastGiven: number;
+  /** The last sequence that has a record, staged or applied. */
   lastRecord: number;
+  /** The last one that a failed commit has used up. No new message gets it. */
+  lastLost = 0;
   lastHi: number;
   lastLo: number;
   /** The size of the messages in the last block, while that is one of stubs. */
@@ -45,7 +44,6 @@ export class Staging {
     this.tail = tail;
     this.stream = stream;
     this.queue = stream.queue;
-    this.lastGiven = core.lastSequence;
     this.lastRecord = core.lastSequence;
     this.lastHi = core.lastHi;
     this.lastLo = core.lastLo;
@@ -54,7 +52,7 @@ export class Staging {
   // ---- messages ----
 
   stage(msg: NewMsg): StagedChange {
-    const sequence = msg.sequence > 0 ? msg.sequence : this.lastGiven + 1;
+    const sequence = msg.sequence > 0 ? msg.sequence : Math.max(this.lastRecord, this.lastLost) + 1;
     if (sequence <= this.lastRecord) throw new RangeError(`sequence ${sequence} was given before`);
     try {
       return this.append(msg, sequence);
@@ -79,7 +77,7 @@ export class Staging {
     change.place = segment;
     change.at = at;
     change.recordBytes = size;
-    this.given(sequence);
+    this.lastRecord = sequence;
     this.lastHi = msg.timeHi;
     this.lastLo = msg.timeLo;
     return change;
@@ -99,11 +97,6 @@ export class Staging {
     if (!fits && tail.block.size > 0) tail.roll(this.lastRecord);
   }
 
-  private given(sequence: number): void {
-    this.lastRecord = sequence;
-    if (sequence > this.lastGiven) this.lastGiven = sequence;
-  }
-
   /** Sequences that a failed commit used up may be skipped, too. */
   skip(through: number, timeHi: number, timeLo: number): void {
     if (through <= this.lastRecord) return;
@@ -113,13 +106,13 @@ export class Staging {
     }
     const { lastHi, lastLo } = this;
     this.mark(this.stream.pushSkip(through, lastHi, lastLo), lastHi, lastLo, recordKinds.skipped);
-    this.given(through);
+    this.lastRecord = through;
   }
 
   /** A tombstone that keeps the last sequence, in a block that may stay without messages. */
   position(sequence: number, hi: number, lo: number): void {
     this.mark(this.stream.pushSkip(sequence, hi, lo), hi, lo);
-    if (sequence > this.lastRecord) this.given(sequence);
+    if (sequence > this.lastRecord) this.lastRecord = sequence;
   }
 
   /** Gives a change a record that names its sequence. A tombstone without a time has the one that nats-server writes then. */
@@ -181,6 +174,7 @@ export class Staging {
   onDropped(): void {
     const { core } = this;
     this.others = [];
+    this.lastLost = Math.max(this.lastLost, this.lastRecord);
     this.lastRecord = core.lastSequence;
     this.lastHi = core.lastHi;
     this.lastLo = core.lastLo;

@@ -156,18 +156,18 @@ export class SubjectTable {
     } else this.addLast(row, sequence, size);
     row.total++;
     row.lastBlock = Math.max(row.lastBlock, block);
-    this.save(row);
+    this.index.save(row);
   }
 
   /** The message that was the last one goes to the list of those in between. */
   private addLast(row: SubjectRow, sequence: number, size: number): void {
-    if (row.between !== notKnown) {
-      const hasTwo = row.firstSequence !== row.lastSequence;
-      if (sequence - row.lastSequence >= gapMax || (hasTwo && this.isTooMuch(row.total)))
-        this.forget(row);
-      else if (hasTwo)
-        row.between = this.lists.append(row.between - 1, row.lastSequence, row.lastSize) + 1;
-    }
+    const hasTwo = row.firstSequence !== row.lastSequence;
+    if (row.between === notKnown) {
+      if (this.withoutLast.size > 0) this.withoutLast.delete(row.entry);
+    } else if (sequence - row.lastSequence >= gapMax || (hasTwo && this.isTooMuch(row.total)))
+      this.forget(row);
+    else if (hasTwo)
+      row.between = this.lists.append(row.between - 1, row.lastSequence, row.lastSize) + 1;
     row.lastSequence = sequence;
     row.lastSize = size;
   }
@@ -185,11 +185,11 @@ export class SubjectTable {
     row.between = notKnown;
   }
 
-  /** An end of a subject that is known needs no search. */
-  private save(row: SubjectRow): void {
-    if (this.floors.size > 0 && row.firstSequence > 0) this.floors.delete(row.entry);
-    if (this.withoutLast.size > 0 && row.lastSequence > 0) this.withoutLast.delete(row.entry);
-    this.index.save(row);
+  /** Call it for a subject that was not known, when it has changed. An end that is known now needs no search. */
+  private endSearches({ entry, total, firstSequence, lastSequence }: SubjectRow): void {
+    if (this.floors.size > 0 && (firstSequence > 0 || total <= 0)) this.floors.delete(entry);
+    if (this.withoutLast.size > 0 && (lastSequence > 0 || total <= 0))
+      this.withoutLast.delete(entry);
   }
 
   /** The last message was looked for and found. */
@@ -198,7 +198,8 @@ export class SubjectTable {
     row.lastSequence = sequence;
     row.lastSize = size;
     knowIfFew(row);
-    this.save(row);
+    this.endSearches(row);
+    this.index.save(row);
   }
 
   /** Counts a message in while the stream is rebuilt. Blocks come from the last to the first, and after those of a saved state. */
@@ -210,7 +211,7 @@ export class SubjectTable {
     row.lastBlock = Math.max(row.lastBlock, block);
     if (!isNew && row.lastSequence === 0) this.addLast(row, sequence, size);
     else this.insert(row, sequence, size);
-    this.save(row);
+    this.index.save(row);
   }
 
   /**
@@ -220,7 +221,7 @@ export class SubjectTable {
   found(entry: number, sequence: number, size: number): void {
     const row = this.index.edit(entry);
     this.insert(row, sequence, size);
-    this.save(row);
+    this.index.save(row);
   }
 
   private insert(row: SubjectRow, sequence: number, size: number): void {
@@ -236,6 +237,7 @@ export class SubjectTable {
       row.firstSequence = sequence;
       row.firstSize = size;
     } else if (isListed) row.between = lists.add(list, first, sequence, size) + 1;
+    this.endSearches(row);
   }
 
   /** Makes a subject known again. `messages` has the sequence and then the size of each of its messages. */
@@ -243,7 +245,7 @@ export class SubjectTable {
     const row = this.index.edit(entry);
     row.lastSequence = 0;
     for (let i = 0; i < messages.length; i += 2) this.insert(row, messages[i]!, messages[i + 1]!);
-    this.save(row);
+    this.index.save(row);
   }
 
   // ---- messages go ----
@@ -290,7 +292,7 @@ export class SubjectTable {
     const left = --row.total;
     if (left <= 0) {
       this.forget(row);
-      if (this.withoutLast.size > 0) this.withoutLast.delete(row.entry);
+      this.endSearches(row);
       this.index.remove(row.entry);
       return 0;
     }
@@ -302,7 +304,7 @@ export class SubjectTable {
       row.firstSequence = this.lists.seen.sequence;
       row.firstSize = this.lists.seen.size;
     }
-    this.save(row);
+    this.index.save(row);
     return left;
   }
 
@@ -332,6 +334,7 @@ export class SubjectTable {
       this.withoutLast.set(row.entry, sequence - 1);
     }
     knowIfFew(row);
+    this.endSearches(row);
   }
 }
 

@@ -42,6 +42,9 @@ const keptRowsMax = 16;
 /** The fields of one entry. They are 0 in a new one, and a sequence of 0 is not known. */
 export class SubjectRow {
   entry = 0;
+  /** Where its words are. */
+  page: Uint32Array = new Uint32Array(0);
+  at = 0;
   /** The number of messages with this subject. */
   total = 0;
   firstSequence = 0;
@@ -199,6 +202,8 @@ export class SubjectIndex implements KeySource {
     const page = this.entries.open(entry);
     const { at } = this.entries;
     row.entry = entry;
+    row.page = page;
+    row.at = at;
     row.total = page[at + words.total]! + page[at + words.total + 1]! * two32;
     row.firstSequence =
       page[at + words.firstSequence]! + page[at + words.firstSequence + 1]! * two32;
@@ -213,8 +218,7 @@ export class SubjectIndex implements KeySource {
   }
 
   save(row: SubjectRow): void {
-    const page = this.entries.open(row.entry);
-    const { at } = this.entries;
+    const { page, at } = row;
     // A word takes the lower 32 bits of what it is given.
     page[at + words.total] = row.total;
     page[at + words.total + 1] = row.total / two32;

@@ -230,7 +230,7 @@ export class MemoryStreamStore
     return this.stream.purgeAll(this.tailSequence, () => {
       const { msgs, bytes, lastSequence } = stored;
       const taken = stored.takeMessages();
-      if (!this.snapshots.isEmpty) keepLog(taken, this.snapshots);
+      if (this.snapshots.open.size > 0) keepLog(taken, this.snapshots);
       this.expiry.clear();
       this.schedules.clear();
       this.listener.onPurged?.(lastSequence, msgs, bytes);
@@ -335,7 +335,7 @@ export class MemoryStreamStore
     const { size, expiresSeconds } = stored.log;
     const aged = reason === 'age' || reason === 'ttl';
     const wantsMarker = aged && config.subjectDeleteMarkerTtlNs > 0n && !this.foundIsMarker();
-    if (!erase && !this.snapshots.isEmpty) this.copies.keepFound(stored.log);
+    if (!erase && this.snapshots.open.size > 0) this.copies.keepFound(stored.log);
     const subject = stored.removeFound(erase);
     this.expiry.remove(expiresSeconds);
     this.schedules.remove(sequence);

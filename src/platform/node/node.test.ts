@@ -67,6 +67,35 @@ test('end-of-turn work runs once and before a later yield', async () => {
   assert.deepEqual(order, ['now', 'end', 'yield']);
 });
 
+test('what a callback leaves for the end of the turn runs after all that were asked for before', async () => {
+  const { scheduler } = platform;
+  const order: string[] = [];
+  await new Promise<void>((resolve) => {
+    scheduler.endOfTurn(() => order.push('first'));
+    scheduler.yieldThen(() => {
+      order.push('yield');
+      scheduler.endOfTurn(() => order.push('from yield'));
+    });
+    scheduler.endOfTurn(() => scheduler.endOfTurn(resolve));
+    scheduler.endOfTurn(() => {
+      order.push('last');
+      queueMicrotask(() => order.push('end of turn'));
+    });
+  });
+  assert.deepEqual(order, ['first', 'yield', 'last', 'end of turn', 'from yield']);
+});
+
+test('end-of-turn work that throws does not take other work with it', async (t) => {
+  const thrown: string[] = [];
+  process.setUncaughtExceptionCaptureCallback((error) => thrown.push((error as Error).message));
+  t.after(() => process.setUncaughtExceptionCaptureCallback(null));
+  let hasRun = false;
+  platform.scheduler.endOfTurn(() => assert.fail('planted'));
+  platform.scheduler.endOfTurn(() => (hasRun = true));
+  for (let turn = 0; turn < 2; turn++) await new Promise((resolve) => setImmediate(resolve));
+  assert.deepEqual([thrown, hasRun], [['planted'], true]);
+});
+
 test('below is uniform for small and large n', () => {
   const counts = [0, 0, 0];
   for (let i = 0; i < 30_000; i++) {

@@ -86,10 +86,10 @@ const consumers: Load = async (client) => {
 };
 
 const budgets: [string, Load, number][] = [
-  ['a publish with an id', publishWithIds, 251],
-  ['taking or releasing a lock', locks, 670],
-  ['a job', jobs, 1039],
-  ['creating and deleting a consumer', consumers, 2564],
+  ['a publish with an id', publishWithIds, 142],
+  ['taking or releasing a lock', locks, 358],
+  ['a job', jobs, 524],
+  ['creating and deleting a consumer', consumers, 1523],
 ];
 
 const isProduct = (url: string): boolean =>

@@ -9,7 +9,12 @@ export interface Place {
   readonly timeLo: number;
 }
 
-export const nextPlace: Place = { sequence: 0, timeHi: 0, timeLo: 0 };
+/** A literal would share its shape with others that have larger numbers. V8 then compiles those who read it again and again. */
+export const nextPlace: Place = new (class {
+  readonly sequence = 0;
+  readonly timeHi = 0;
+  readonly timeLo = 0;
+})();
 
 export class IngestClock {
   private readonly clock: Clock;

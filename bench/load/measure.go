@@ -35,6 +35,8 @@ type result struct {
 	// Resident memory of the server, bytes; the peak is that of its whole life.
 	RSS     int64 `json:"rss,omitempty"`
 	PeakRSS int64 `json:"peak_rss,omitempty"`
+	// Clients is how many operations of a wide row are under way at a time.
+	Clients int `json:"clients,omitempty"`
 	// Latency in microseconds.
 	P50 float64 `json:"p50_us,omitempty"`
 	P99 float64 `json:"p99_us,omitempty"`

@@ -34,6 +34,9 @@ const (
 	paced trait = "paced"
 )
 
+// floorRow is what bench/wide/floor.ts can serve.
+var floorRow = wideRow{"floor", "", synced, func(s *scene) step { return s.publishAndWait(s.publishers, 20) }}
+
 func wideRows() []wideRow {
 	return slices.Concat(coreRows, streamRows, consumerRows, bucketRows, adminRows, deviceRows, httpRows, featureRows, latencyRows, countedRows, lateRows)
 }
@@ -52,7 +55,7 @@ func printWideRows() error {
 }
 
 func runWide(l *load) (out result, err error) {
-	rows := wideRows()
+	rows := append(wideRows(), floorRow)
 	at := slices.IndexFunc(rows, func(row wideRow) bool { return row.Name == l.row })
 	if at < 0 {
 		return out, fmt.Errorf("no wide row is named %q", l.row)
@@ -70,6 +73,7 @@ func runWide(l *load) (out result, err error) {
 	w := openWindow(l.pid)
 	out = w.close(int64(repeat(one, length)))
 	s.takeCounts()
+	out.Clients = clientsAtOnce
 	out.percentiles(s.latencies)
 	err = troubled()
 	s.deleteStreams()

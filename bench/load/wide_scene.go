@@ -133,8 +133,12 @@ func awaitAck(future jetstream.PubAckFuture, late <-chan time.Time) {
 	}
 }
 
+// clientsAtOnce is how many operations the row has under way.
+var clientsAtOnce = 1
+
 // together is a step in which each of `workers` does its operation `times` times.
 func together(workers, times int, prepare func(worker int) func()) step {
+	clientsAtOnce = workers
 	operations := make([]func(), workers)
 	for i := range operations {
 		operations[i] = prepare(i)

@@ -54,11 +54,15 @@ func publishing(config streamConfig, size, subjects int, options ...func() jetst
 func waitingPublishers(clients, times int) func(*scene) step {
 	return func(s *scene) step {
 		s.stream(streamConfig{})
-		return together(clients, times, func(int) func() {
-			js, payload := s.newJetStream(), text(200)
-			return func() { must(js.Publish(anyTime, "s.x", payload)) }
-		})
+		return s.publishAndWait(clients, times)
 	}
+}
+
+func (s *scene) publishAndWait(clients, times int) step {
+	return together(clients, times, func(int) func() {
+		js, payload := s.newJetStream(), text(200)
+		return func() { must(js.Publish(anyTime, "s.x", payload)) }
+	})
 }
 
 // getter reads a message for a number below that of the subjects.

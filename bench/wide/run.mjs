@@ -5,7 +5,7 @@ import { runGenerator } from '../measure.mjs';
 import { roundOrder } from '../statistics.mjs';
 import { SetupError } from '../toolchain.mjs';
 import { removePerfMap, withPerf } from './perf.mjs';
-import { setups, startSetup } from './setups.mjs';
+import { setups, startFloor, startSetup } from './setups.mjs';
 import { renderHead, renderRow, renderSummary, summarize } from './table.mjs';
 
 /** One for each row of the generator and each of its setups, in the order of the setups. */
@@ -60,6 +60,14 @@ class RunningSetups {
     return this.context.profile && arm.id === 'tested' ? withPerf(servers.pids, load) : load();
   }
 
+  /** As many publishers as the row has clients wait for servers that do nothing but sync. */
+  async measureFloor(publishers) {
+    const { context, running } = this;
+    const { replicas } = running.get(context.arms.find(({ id }) => id === 'tested')).flags;
+    if (!running.has('floor')) running.set('floor', await startFloor(context, replicas));
+    return runLoad(context, running.get('floor'), { name: 'floor' }, { publishers });
+  }
+
   async stop() {
     for (const servers of this.running.values()) {
       await servers.stop();
@@ -70,7 +78,7 @@ class RunningSetups {
 }
 
 async function measureRow(context, running, row) {
-  const samples = { reference: [], tested: [] };
+  const samples = { reference: [], tested: [], floor: [] };
   const arms = context.arms.filter(({ id }) => id in samples);
   for (let round = 0; round < context.pairs; round++) {
     for (const arm of roundOrder(arms, round)) {
@@ -82,6 +90,8 @@ async function measureRow(context, running, row) {
         return undefined;
       }
     }
+    if (row.traits === 'synced')
+      samples.floor.push(await running.measureFloor(samples.tested[0].clients));
   }
   return summarize(row, samples);
 }

@@ -1,4 +1,5 @@
 // The servers on which the rows of the wide bench run. Each setup starts those of one arm, and says what the load generator needs to know.
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createUser } from '@nats-io/nkeys';
 import { hashSync } from 'bcryptjs';
@@ -185,6 +186,19 @@ export const setups = {
     await sleep(300);
   },
 };
+
+/** The floor of a setup with so many replicas: servers that only sync and acknowledge. */
+export async function startFloor(context, replicas = 1) {
+  const servers = new Servers(context);
+  const program = [process.execPath, join(import.meta.dirname, 'floor.ts')];
+  const start = (flags) => {
+    const command = [...program, '--store', servers.newStore(), ...flags];
+    return startServer({ label: 'the floor', command });
+  };
+  while (servers.all.length < replicas - 1) servers.all.push(await start(['--follows']));
+  servers.all.unshift(await start(servers.all.map(({ port }) => `--follower=${port}`)));
+  return servers;
+}
 
 export async function startSetup(context, name, arm) {
   const servers = new Servers(context, arm);

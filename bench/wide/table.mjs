@@ -10,9 +10,9 @@ const line = (title, cells) =>
 const figure = (value) => value.toFixed(value < 100 ? 1 : 0);
 
 /** Both ratios are above 1 if tnatsd is better. */
-export function summarize({ title, setup, traits, isLate }, { tested, reference }) {
-  const compare = (field, higherIsBetter) => {
-    const [ours, theirs] = [tested, reference].map((samples) => samples.map((one) => one[field]));
+export function summarize({ title, setup, traits, isLate }, { tested, reference, floor = [] }) {
+  const compare = (field, higherIsBetter, other = reference) => {
+    const [ours, theirs] = [tested, other].map((samples) => samples.map((one) => one[field]));
     return {
       tested: median(ours),
       reference: median(theirs),
@@ -26,6 +26,9 @@ export function summarize({ title, setup, traits, isLate }, { tested, reference 
     isLate,
     speed: compare('rate', true),
     cpuNs: compare('server_cpu_ns', false),
+    ...(floor.length > 0 && {
+      floor: { clients: tested[0].clients, ...compare('rate', true, floor) },
+    }),
     ...(traits === 'paced' && { p50: compare('p50_us', false), p99: compare('p99_us', false) }),
   };
 }
@@ -40,9 +43,9 @@ export function renderHead() {
   ].join('\n');
 }
 
-export function renderRow({ title, traits, speed, cpuNs, p50, p99 }) {
-  const latency = (what, { tested, reference, ratio }) =>
-    line(`  ${what} in µs`, [figure(tested), figure(reference), ratio.toFixed(2), '', '', '']);
+export function renderRow({ title, traits, speed, cpuNs, floor, p50, p99 }) {
+  const below = (what, { tested, reference, ratio }) =>
+    line(`  ${what}`, [figure(tested), figure(reference), ratio.toFixed(2), '', '', '']);
   const own = line(traits === '' ? title : `${title} (${traits})`, [
     figure(speed.tested),
     figure(speed.reference),
@@ -51,7 +54,9 @@ export function renderRow({ title, traits, speed, cpuNs, p50, p99 }) {
     figure(cpuNs.reference / 1000),
     cpuNs.ratio.toFixed(2),
   ]);
-  return p50 === undefined ? own : [own, latency('median', p50), latency('p99', p99)].join('\n');
+  if (floor) return `${own}\n${below(`beside the floor with ${floor.clients} waiting`, floor)}`;
+  if (p50 === undefined) return own;
+  return [own, below('median in µs', p50), below('p99 in µs', p99)].join('\n');
 }
 
 function renderMeans(what, rows) {

@@ -25,6 +25,19 @@ test('prints 64-bit integers, leaves undefined out, sorts maps', () => {
   );
 });
 
+test('maps of texts are sorted, and a value with bigints or maps is not changed', () => {
+  const mapOf = (...keys: string[]) => new Map(keys.map((key) => [key, '<']));
+  const make = () => ({ n: [2n ** 53n + 1n], m: [-5n, mapOf('b', '__proto__'), mapOf('9', '10')] });
+  const value = make();
+  assert.equal(
+    goJson(value).replaceAll('\\u003c', ''),
+    '{"n":[9007199254740993],"m":[-5,{"__proto__":"","b":""},{"10":"","9":""}]}',
+  );
+  const small = { list: [7n], map: mapOf() };
+  assert.equal(goJson(small), '{"list":[7],"map":{}}');
+  assert.deepEqual([value, small], [make(), { list: [7n], map: mapOf() }]);
+});
+
 test('a text that looks like a marked number stays a text', () => {
   assert.equal(goJson({ name: '\u0000n:5' }), '{"name":"\\u0000n:5"}');
 });
@@ -49,6 +62,9 @@ test('an ordinary value is printed as the same one with 64-bit integers, at any 
   await fc.assert(
     fc.property(values, fc.constantFrom(0, 2), (value, indent) => {
       assert.equal(goJson([1n, { value }], indent), goJson(widened([1, { value }]), indent));
+      // An integer that no number holds makes its containers be printed member by member.
+      const large = goJson([{ n: 2n ** 53n, value }], indent);
+      assert.equal(large, goJson([{ n: 2 ** 53, value }], indent));
     }),
   );
 });

@@ -46,9 +46,10 @@ export function encodeJson(value: unknown, newline: string, step: string): strin
     case 'bigint':
     case 'boolean':
       return String(value);
-    case 'object':
+    case 'object': {
       if (value === null) return 'null';
-      if (isOrdinary(value)) return encodeOrdinary(value, newline, step);
+      const ordinary = ordinaryOf(value);
+      if (ordinary !== undefined) return encodeOrdinary(ordinary, newline, step);
       if (Array.isArray(value)) return encodeArray(value, newline, step);
       if (value instanceof JsonText) return value.text;
       if (value instanceof JsonList) return encodeArray(value.items(), newline, step);
@@ -59,21 +60,48 @@ export function encodeJson(value: unknown, newline: string, step: string): strin
         newline,
         step,
       );
+    }
     default:
       return undefined;
   }
 }
 
-/** Whether JSON.stringify prints all of it as Go does, apart from the escapes. It is several times as fast, most of all in a new process. */
-function isOrdinary(container: object): boolean {
+/**
+ * The container, or a copy without bigints and Maps, that JSON.stringify prints as Go does, apart from the escapes. That is several
+ * times as fast, most of all in a new process. Undefined: there is none.
+ */
+function ordinaryOf(container: object): object | undefined {
+  if (container instanceof Map) return ordinaryOfMap(container);
   const isArray = Array.isArray(container);
-  if (!isArray && Object.getPrototypeOf(container) !== Object.prototype) return false;
-  for (const value of isArray ? container : Object.values(container)) {
-    if (typeof value === 'bigint' || typeof value === 'function' || value === maxInt64)
-      return false;
-    if (typeof value === 'object' && value !== null && !isOrdinary(value)) return false;
+  if (!isArray && Object.getPrototypeOf(container) !== Object.prototype) return undefined;
+  const values: unknown[] = isArray ? container : Object.values(container);
+  let keys: string[] | undefined;
+  let result = container;
+  for (let i = 0; i < values.length; i++) {
+    const value = values[i];
+    if (typeof value === 'function' || value === maxInt64) return undefined;
+    let plain: unknown;
+    if (typeof value === 'object' && value !== null) plain = ordinaryOf(value);
+    else if (typeof value !== 'bigint') continue;
+    else if (Number.isSafeInteger(Number(value))) plain = Number(value);
+    if (plain === undefined) return undefined;
+    if (plain === value) continue;
+    if (result === container) result = isArray ? [...values] : { ...container };
+    (result as Record<string, unknown>)[isArray ? i : (keys ??= Object.keys(container))[i]!] =
+      plain;
   }
-  return true;
+  return result;
+}
+
+/** Only of texts. An object would put keys that are numbers first. */
+function ordinaryOfMap(map: Map<unknown, unknown>): object | undefined {
+  const entries: [string, unknown][] = [];
+  for (const key of Array.from(map.keys(), String).sort()) {
+    const value = map.get(key);
+    if (/^\d/.test(key) || typeof value !== 'string') return undefined;
+    entries.push([key, value]);
+  }
+  return Object.fromEntries(entries);
 }
 
 function encodeOrdinary(value: object, newline: string, step: string): string {
@@ -97,22 +125,10 @@ function encodeMembers(members: object, keys: string[], newline: string, step: s
     const member = (members as Record<string, unknown>)[key];
     const json = member === undefined ? member : encodeJson(member, inner, step);
     if (json === undefined) continue;
-    const head =
-      (text === '' ? inner : `${text},${inner}`) + (knownKeys.texts.get(key) ?? encodeKey(key));
+    const head = `${text === '' ? inner : `${text},${inner}`}${encodeString(key)}:`;
     text = inner === '' ? head + json : `${head} ${json}`;
   }
   return text === '' ? '{}' : `{${text}${newline}}`;
-}
-
-/** Documents have the same few hundred keys again and again. Those of users push them out now and then. */
-const knownKeys = { texts: new Map<string, string>(), countMax: 2048, lengthMax: 40 };
-
-function encodeKey(key: string): string {
-  const { texts } = knownKeys;
-  const text = `${encodeString(key)}:`;
-  if (texts.size === knownKeys.countMax) texts.clear();
-  if (key.length <= knownKeys.lengthMax) texts.set(key, text);
-  return text;
 }
 
 export function encodeString(text: string): string {

@@ -35,6 +35,14 @@ export async function removeTree(disk: Disk, path: string): Promise<void> {
   await disk.rmdir(path, true);
 }
 
+/** The same for a directory that is probably empty. */
+export async function removeMostlyEmpty(disk: Disk, path: string): Promise<void> {
+  await disk.rmdir(path).catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== 'ENOTEMPTY' && error.code !== 'EEXIST') throw error;
+    return removeTree(disk, path);
+  });
+}
+
 async function removeAny(disk: Disk, path: string): Promise<void> {
   try {
     await disk.unlink(path);

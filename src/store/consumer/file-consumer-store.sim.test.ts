@@ -313,6 +313,22 @@ test('a removed consumer stays removed, a new one of its name knows nothing of i
   }
 });
 
+test('a consumer stays removed, whether or not its files had been written', async () => {
+  for (let seed = 0; seed < 40; seed++) {
+    await new ConsumerFilesWorld(seed).run(async (world) => {
+      await world.start();
+      const store = await world.open('c', '{}');
+      new Owner(store).deliver(0);
+      await store.flush();
+      await world.sleep(seed);
+      await store.tryDestroy();
+      world.crash();
+      await world.start();
+      assert.deepEqual(await findConsumers(world.parts, streamDirectory, 'S'), []);
+    });
+  }
+});
+
 test('notes of before a reset, or of a consumer of that name, are not for the one after it', async () => {
   for (const wait of [0.1, 0.4, 1, 2, 50]) await oldNotes(wait);
 });

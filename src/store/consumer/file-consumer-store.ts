@@ -19,7 +19,7 @@ import { dirname } from 'node:path';
 import { invariant } from '../../base/invariant.ts';
 import type { Clock, Random, Timer, Timers } from '../../platform/clock.ts';
 import type { Disk } from '../../platform/disk.ts';
-import { namesIn, removeIfThere, removeTree } from '../../platform/files/read-if-there.ts';
+import { namesIn, removeMostlyEmpty, removeTree } from '../../platform/files/read-if-there.ts';
 import { makeDirectory, moveFile, unfinishedSuffix } from '../../platform/files/replace-file.ts';
 import type { CommitBatch, CommitParticipant, Committer } from '../committer.ts';
 import { type ConsumerDelta, type ConsumerStore, consumerFlushMs } from '../consumer-store.ts';
@@ -95,6 +95,7 @@ class ConsumerFiles {
   key: StoreKey | undefined;
   /** The state that was found has to be written again, because it lacks its checksum or its encryption. */
   needsRewrite = false;
+  private removals = 0;
 
   constructor(parts: ConsumerStoreParts, consumer: string) {
     this.parts = parts;
@@ -125,16 +126,24 @@ class ConsumerFiles {
     const { parts, directory, path } = this;
     const { disk, committer } = parts;
     let isSynced = true;
+    let wasWritten = true;
+    // Otherwise an earlier attempt, also of another process, may have removed the definition without a sync.
+    const isFirstAttempt = this.removals++ === 0 && onGone !== undefined;
     await committer.remove([path], async () => {
-      await removeIfThere(disk, `${directory}/${storeNames.meta}`);
+      await disk.unlink(`${directory}/${storeNames.meta}`).catch((error: NodeJS.ErrnoException) => {
+        if (error.code !== 'ENOENT') throw error;
+        wasWritten = false;
+      });
       onGone?.();
+      if (!wasWritten && isFirstAttempt) return;
       await disk.syncDirectory(directory).catch(() => (isSynced = false));
     });
     // A journal that has not recorded the removal would write the definition again, as long as its directory is there.
     const isDurable = isSynced && committer.error === undefined;
     let isRemoved = false;
     try {
-      await removeTree(disk, directory);
+      // The files of a short-lived consumer have never left the journal.
+      await (wasWritten ? removeTree : removeMostlyEmpty)(disk, directory);
       isRemoved = true;
       if (!isDurable) await disk.syncDirectory(dirname(directory));
     } catch (error) {

@@ -16,18 +16,18 @@ export interface Nanos {
 export function secondsOf(hi: number, lo: number): number {
   const seconds = Math.floor((hi * two32 + lo) / billion);
   // The sum above is rounded to a few hundred ns: near a full second it may be one off, either way.
-  const rest = remainder(seconds, lo);
+  const rest = nanosBehind(seconds, lo);
   if (rest < billion) return seconds;
   return rest > 2 * billion ? seconds - 1 : seconds + 1;
 }
 
 /** The nanoseconds within the second, 0 to 999,999,999; exact. */
 export function nanosWithin(hi: number, lo: number): number {
-  return remainder(secondsOf(hi, lo), lo);
+  return nanosBehind(secondsOf(hi, lo), lo);
 }
 
-/** Exact modulo 2^32, where the answer lies. */
-function remainder(seconds: number, lo: number): number {
+/** The same, when the seconds are known. Exact modulo 2^32, where the answer lies. */
+export function nanosBehind(seconds: number, lo: number): number {
   return (lo - Math.imul(seconds, billion)) >>> 0;
 }
 
@@ -40,7 +40,7 @@ export function millisOf(hi: number, lo: number): number {
 export function decimalOf(hi: number, lo: number): string {
   const seconds = secondsOf(hi, lo);
   if (seconds === 0) return String(lo);
-  return `${seconds}${String(remainder(seconds, lo)).padStart(9, '0')}`;
+  return `${seconds}${String(nanosBehind(seconds, lo)).padStart(9, '0')}`;
 }
 
 /** Sets `into` to `seconds` × 10^9 + `nanos`. */

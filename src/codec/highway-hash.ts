@@ -10,7 +10,8 @@
  * calls but which key was loaded last. `RunningHash` takes its state out of the module after each call.
  */
 
-import { createHash } from 'node:crypto';
+import { Buffer } from 'node:buffer';
+import { hash as digest } from 'node:crypto';
 import { keptBytes } from '../base/kept-bytes.ts';
 import { plainHighwayHash } from './highway-hash-plain.ts';
 import {
@@ -33,7 +34,7 @@ export class HighwayKey {
   }
 
   static from(text: string | Uint8Array): HighwayKey {
-    return new HighwayKey(keptBytes(createHash('sha256').update(text).digest()));
+    return new HighwayKey(keptBytes(digest('sha256', text, 'buffer')));
   }
 }
 

@@ -2,7 +2,7 @@
  * Hot: a reply subject made of a fixed beginning and numbers, as bytes: the one that acknowledges a
  * delivery. Budget: no string, no allocation. One is reused for every delivery of a consumer.
  */
-import { nanosWithin, secondsOf } from '../base/nanos.ts';
+import { nanosBehind, secondsOf } from '../base/nanos.ts';
 
 export const paddingMax = 15;
 /** Room for six numbers of up to 20 digits, their dots, the padding, and the slack of short copies. */
@@ -55,7 +55,7 @@ function writeTime(to: Buffer, at: number, { timeHi, timeLo }: Time): number {
   const seconds = secondsOf(timeHi, timeLo);
   if (seconds === 0) return writeDecimal(to, at, timeLo);
   const start = writeDecimal(to, at, seconds);
-  let rest = nanosWithin(timeHi, timeLo);
+  let rest = nanosBehind(seconds, timeLo);
   for (let pos = start + 8; pos >= start; pos--) {
     const next = (rest / 10) | 0;
     to[pos] = zero + (rest - next * 10);

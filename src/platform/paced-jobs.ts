@@ -71,7 +71,7 @@ export class PacedJobs {
     const nowMs = this.scheduler.fineMs?.() ?? 0;
     if (this.begun++ === 0) {
       this.untilMs = nowMs + budgetMs;
-      this.scheduler.yieldThen(this.onTurnEnd);
+      this.scheduler.endOfTurn(this.onTurnEnd);
     }
     return this.begun <= jobsInTurnMax && nowMs < this.untilMs;
   }

@@ -1,10 +1,12 @@
+const noBytes = Buffer.alloc(0);
+
 /**
  * One stored message as offsets into the memory that holds it. A reader owns one of these and reuses it
  * for every read, so that reading allocates nothing. The slices live until the next call of the store or
  * the end of the turn, whichever comes first: who keeps bytes copies them.
  */
 export class StoredMsg {
-  buffer: Buffer = Buffer.alloc(0);
+  buffer: Buffer = noBytes;
   sequence = 0;
   /** The time it was stored: nanoseconds since 1970 as two unsigned 32-bit halves (base/nanos.ts). */
   timeHi = 0;

@@ -9,6 +9,13 @@ import { takeMemory } from '../base/reused-memory.ts';
 const noBytes = Buffer.alloc(0);
 const noView = new DataView(new ArrayBuffer(0));
 
+/** Node's constructor of Buffers over existing memory, which `subarray` calls after it has clamped both ends. */
+const BufferView = Reflect.get(Buffer, Symbol.species) as new (
+  memory: ArrayBufferLike,
+  offset: number,
+  length: number,
+) => Buffer;
+
 /** Messages in a row are mostly for the same groups, so the last ones are not parsed again. */
 let lastChosen = { text: '', names: new Set<string>() };
 
@@ -87,13 +94,19 @@ export class InboundMsg {
   /** The header block, undefined without one. A view: it lives as long as the message. */
   header(): Buffer | undefined {
     if (this.headerSize <= 0) return undefined;
-    return this.buffer.subarray(this.payloadStart, this.payloadStart + this.headerSize);
+    const { buffer } = this;
+    return new BufferView(buffer.buffer, buffer.byteOffset + this.payloadStart, this.headerSize);
   }
 
   /** The payload behind the header. A view: it lives as long as the message. */
   payload(): Buffer {
     const start = this.payloadStart + Math.max(0, this.headerSize);
-    return this.buffer.subarray(start, this.end - 2);
+    return new BufferView(this.buffer.buffer, this.buffer.byteOffset + start, this.end - 2 - start);
+  }
+
+  /** The payload as latin1. */
+  payloadText(): string {
+    return this.buffer.latin1Slice(this.payloadStart + Math.max(0, this.headerSize), this.end - 2);
   }
 
   /** The payload, for who reads it after the delivery. */
@@ -102,6 +115,7 @@ export class InboundMsg {
       this.isSpare = false;
       return this.payload();
     }
+    if (this.size === 0) return noBytes;
     const { buffer, byteOffset } = this.view;
     const start = this.payloadStart + Math.max(0, this.headerSize);
     const kept = takeMemory(this.end - 2 - start);

@@ -15,7 +15,7 @@ import type { ConsumerConfig } from '../config/consumer-config.ts';
 import { consumerConfigOf } from '../config/decode-config.ts';
 import { apiError } from '../errors/error-table.ts';
 import type { ConsumerAction } from '../local/add-consumer.ts';
-import { identityHeader } from '../stream/stream-identity.ts';
+import { identityHeader, streamIdentity } from '../stream/stream-identity.ts';
 import type { ApiCall } from './api-call.ts';
 import type { ApiHandler } from './api-handler.ts';
 import type { ConsumerCreateRequest } from './catalog.ts';
@@ -115,12 +115,12 @@ export function makeSourcingDurable(config: ConsumerConfig): void {
 }
 
 /** Throws JSConsumerStreamIdentityMismatch when the request is about an earlier stream of the name. */
-export function checkIdentity(call: ApiCall, identity: string, config: ConsumerConfig): void {
+export function checkIdentity(call: ApiCall, createdNs: bigint, config: ConsumerConfig): void {
   if (!config.direct && !config.sourcing) return;
   const expected = call.header(identityHeader) ?? '';
-  if (expected !== '' && expected !== identity) {
+  const identity = streamIdentity({ createdNs });
+  if (expected !== '' && expected !== identity)
     throw apiError('JSConsumerStreamIdentityMismatch', identity);
-  }
 }
 
 /** What a request can not change of a consumer that is there. */

@@ -17,7 +17,7 @@ import { Stream } from '../local/stream.ts';
 import { checkStreamCreate, checkStreamUpdate } from '../local/stream-changes.ts';
 import { streamInfo } from '../local/stream-info.ts';
 import { createStream, updateStream } from '../local/stream-life.ts';
-import { identityBlock, streamIdentity } from '../stream/stream-identity.ts';
+import { identityBlock } from '../stream/stream-identity.ts';
 import { advisedClient } from './api-call.ts';
 import type { Catalog } from './catalog.ts';
 import { checkIdentity, keepUnchangeable, makeSourcingDurable } from './consumer-create.ts';
@@ -61,7 +61,7 @@ export const localCatalog: Catalog = {
     if (config.num_replicas > 1) throw apiError('JSStreamReplicasNotSupported');
     const stream = call.stream(request.stream);
     const name = upgradeSourcing(stream, config, request.name);
-    checkIdentity(call, streamIdentity(stream), config);
+    checkIdentity(call, stream.createdNs, config);
     refuseOffline(stream.consumers.offline, config.durable_name ?? name);
     keepUnchangeable(stream.consumers.get(name)?.config, config);
     setConsumerLevel(config);

@@ -54,8 +54,8 @@ export function consumerInfo(
   const { state, config, settings } = consumer;
   const { clock } = consumer.host;
 
-  const leftMs = settings.pauseUntilMs - clock.nowMs();
   const paused = consumer.isPaused;
+  const leftMs = paused ? settings.pauseUntilMs - clock.nowMs() : 0;
   return {
     stream_name: consumer.stream.name,
     name: consumer.name,

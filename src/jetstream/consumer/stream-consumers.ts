@@ -358,10 +358,10 @@ export class StreamConsumers implements StreamPart {
 
   /** A leader that learns of its deletion late also has pull requests for the new consumer of that name, and must not end them. */
   private stopOne(consumer: Consumer, deleted: boolean): void {
-    const { isAssigned, leader, steadyMs, nowMs } = consumer;
+    const { isAssigned, leader } = consumer;
     const replacedMs = deleted && isAssigned ? this.cluster?.replacedMs?.(consumer) : undefined;
     if (replacedMs !== undefined)
-      leader?.pull?.waiting.removeReceivedAfter(steadyMs - (nowMs - replacedMs));
+      leader?.pull?.waiting.removeReceivedAfter(consumer.steadyMs - (consumer.nowMs - replacedMs));
     consumer.stop(deleted);
   }
 

@@ -7,11 +7,12 @@
 import type { Account } from '../../account/account.ts';
 import { copyShort } from '../../deliver/copy.ts';
 import type { Deliverer } from '../../deliver/deliver.ts';
+import { writeDecimal } from '../../deliver/numbered-reply.ts';
 import { isValidLiteralSubjectBytes } from '../../subject/validate.ts';
 import { InboundMsg } from '../../wire/inbound-msg.ts';
 import { OwnWrites, ownReplyByte } from './own-writes.ts';
 
-/** Room for sizes, line ends and the slack of short copies. */
+/** Room for a number or sizes, line ends and the slack of short copies. */
 const lineSlack = 64;
 
 /** Bytes to copy from, with what short copies read beyond their end. */
@@ -55,16 +56,15 @@ export class ReplyWriter {
     tail: Piece,
   ): void {
     const { msg } = this;
-    const digitsEnd = prefix.length + decimalLength(number);
-    const size = digitsEnd + tail.length;
-    if (length + lineSlack > this.bodyAt || this.bodyAt + size + lineSlack > msg.buffer.length)
-      this.grow(length, size);
+    const texts = prefix.length + tail.length;
+    if (length + lineSlack > this.bodyAt || this.bodyAt + texts + lineSlack > msg.buffer.length)
+      this.grow(length, texts);
     const { bodyAt } = this;
     if (prefix !== this.prefix) copyShort(msg.view, bodyAt, prefix.view, 0, prefix.length);
     this.prefix = prefix;
-    writeDecimal(msg.buffer, bodyAt + digitsEnd, number);
-    copyShort(msg.view, bodyAt + digitsEnd, tail.view, 0, tail.length);
-    this.deliver(from, at, length, -1, size);
+    const digitsEnd = writeDecimal(msg.buffer, bodyAt + prefix.length, number);
+    copyShort(msg.view, digitsEnd, tail.view, 0, tail.length);
+    this.deliver(from, at, length, -1, digitsEnd + tail.length - bodyAt);
   }
 
   /** Sends a body whose first `headerSize` bytes are a header block (-1: none). */
@@ -101,8 +101,8 @@ export class ReplyWriter {
     copyShort(view, start, from, at, length);
     buffer[sizesStart - 1] = space;
     buffer[sizeStart - 1] = space;
-    if (headerSize >= 0) writeDecimal(buffer, sizeStart - 1, headerSize);
-    writeDecimal(buffer, bodyAt - 2, size);
+    if (headerSize >= 0) writeDecimal(buffer, sizesStart, headerSize);
+    writeDecimal(buffer, sizeStart, size);
     view.setUint16(bodyAt - 2, lineEnd);
     view.setUint16(bodyAt + size, lineEnd);
     msg.subjectStart = start;
@@ -128,29 +128,8 @@ export class ReplyWriter {
   }
 }
 
-function decimalLength(number: number): number {
+function decimalLength(size: number): number {
   let length = 1;
-  if (number < intMax) for (let n = number | 0; n >= 10; n = (n / 10) | 0) length++;
-  else for (let n = number; n >= 10; n = Math.floor(n / 10)) length++;
+  for (let bound = 10; size >= bound; bound *= 10) length++;
   return length;
-}
-
-/** Up to here integer arithmetic does. */
-const intMax = 0x7fff_ffff;
-
-/** The last digit comes to lie before `end`. */
-function writeDecimal(buffer: Buffer, end: number, number: number): void {
-  let i = end - 1;
-  let large = number;
-  for (; large >= intMax; i--) {
-    const next = Math.floor(large / 10);
-    buffer[i] = 0x30 + (large - next * 10);
-    large = next;
-  }
-  let rest = large | 0;
-  do {
-    const next = (rest / 10) | 0;
-    buffer[i--] = 0x30 + (rest - next * 10);
-    rest = next;
-  } while (rest > 0);
 }

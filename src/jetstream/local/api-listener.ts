@@ -81,7 +81,7 @@ export class ApiListener {
         reply: msg.reply(),
         from: from ?? undefined,
         header: header && Buffer.from(header),
-        payload: Buffer.from(msg.payload()),
+        payload: msg.keptPayload(),
       };
       this.deliverer.afterwards(() => this.process(request));
       return true;

@@ -155,11 +155,7 @@ export class JsAccount implements AccountContext {
   /** Returns the number of receivers. `header` is a complete block. Nothing goes to what is no subject. */
   publish(subject: string, payload: Buffer, header?: Buffer, reply = ''): number {
     if (!isValidLiteralSubject(subject)) return 0;
-    return this.client.publish(
-      subject,
-      payload,
-      header === undefined ? { reply } : { reply, header },
-    );
+    return this.host.deliverer.publish(this.account, subject, reply, payload, header);
   }
 
   /** An answer or event in JSON. */

@@ -1,6 +1,7 @@
 import * as fs from 'node:fs';
 import * as net from 'node:net';
-import { clearTimeout, setImmediate, setTimeout } from '../node/real-time.ts';
+import { nodeScheduler } from '../node/node-timers.ts';
+import { clearTimeout, setTimeout } from '../node/real-time.ts';
 import type { LineWriter } from './log-sink.ts';
 
 /*
@@ -65,7 +66,7 @@ export class DescriptorWriter implements LineWriter {
     if (this.gathered.length > GATHER_CHARS_MAX) this.writeGathered();
     else if (!this.scheduled) {
       this.scheduled = true;
-      setImmediate(() => {
+      nodeScheduler.endOfTurn(() => {
         this.scheduled = false;
         this.writeGathered();
       });

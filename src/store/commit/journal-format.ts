@@ -10,6 +10,7 @@
  * Sequences count batches without a gap. Batches below `base` do not count any more: their data is in files that are
  * synced. `id` is random at each start, so that bytes chosen by a client cannot pass for a batch.
  */
+import { Buffer } from 'node:buffer';
 import { HighwayKey, hash64 } from '../../codec/highway-hash.ts';
 
 export const batchAlignment = 4096;

@@ -3,6 +3,7 @@
  * that contains it already changes nothing. Applying them in order to an older state gives the newer one. A reset
  * cannot be written like that, so the whole state is written instead.
  */
+import { Buffer } from 'node:buffer';
 import { millisOf } from '../../base/nanos.ts';
 import type { ConsumerDelta } from '../consumer-store.ts';
 import { ByteReader } from '../format/byte-reader.ts';

@@ -1,3 +1,4 @@
+import { Buffer } from 'node:buffer';
 import { invariant } from '../../base/invariant.ts';
 
 /** Runs up to this are copied byte by byte. */

@@ -73,7 +73,8 @@ export function encodeConsumerState(state: ConsumerStateView, nowMs: number): Bu
   to.uvarint(floor);
   to.uvarint(state.deliveredConsumer);
   to.uvarint(state.deliveredStream);
-  writePending(to, state, Math.round(nowMs / 1000));
+  if (state.pending.size === 0) to.uvarint(0);
+  else writePending(to, state, Math.round(nowMs / 1000));
   writeRedelivered(to, state.redelivered, floor);
   writeFeatures(to, state);
   return to.finish();

@@ -81,7 +81,7 @@ export class AckInbox {
         break;
       case ackVerbs.next: {
         this.acknowledge('', '');
-        const body = Buffer.from(msg.payload().subarray(4));
+        const body = msg.payloadText().slice(4);
         const reply = msg.reply();
         if (reply !== '') this.afterwards(() => this.leader.onPull(reply, body));
         break;

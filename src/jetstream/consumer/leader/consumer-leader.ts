@@ -156,7 +156,7 @@ export class ConsumerLeader implements LeaderContext, Target, TurnTaker {
     consumer.changed();
   }
 
-  onPull(reply: string, body: Buffer): void {
+  onPull(reply: string, body: string): void {
     if (this.pull !== null) this.pull.request(reply, body);
     else this.push?.refusePull(reply);
   }
@@ -169,7 +169,7 @@ export class ConsumerLeader implements LeaderContext, Target, TurnTaker {
   /** Without the pull requests that are over. */
   clients(): ConsumerClients {
     const { pull, push } = this;
-    pull?.sweep(false);
+    if (pull?.waiting.size) pull.sweep(false);
     return { waiting: pull?.waiting.size ?? 0, isBound: push?.active ?? false, pin: pull?.pin };
   }
 

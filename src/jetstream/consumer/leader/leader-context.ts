@@ -59,5 +59,5 @@ export interface LeaderContext {
   /** Sends a status, in its place among the messages. */
   sendStatus(to: string, header: Buffer): void;
   /** `+NXT`: an acknowledgement that asks for more. */
-  onPull(reply: string, body: Buffer): void;
+  onPull(reply: string, body: string): void;
 }

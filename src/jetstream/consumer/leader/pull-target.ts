@@ -14,7 +14,7 @@
  * monotonic clock: when somebody sets the clock of the machine, no request ends early or stays.
  */
 
-import type { InternalHandler } from '../../../deliver/internal-client.ts';
+import type { InboundSink } from '../../../deliver/internal-client.ts';
 import type { NumberedReply } from '../../../deliver/numbered-reply.ts';
 import type { Shown } from '../../../deliver/stored-delivery.ts';
 import type { Timer } from '../../../platform/clock.ts';
@@ -116,13 +116,19 @@ export class PullTarget {
 
   private subscribe(scope: SubscriptionScope): void {
     const subject = `$JS.API.CONSUMER.MSG.NEXT.${oldNames(this.consumer)}`;
-    const take: InternalHandler = (_subject, reply, header, payload) => {
-      if (reply === '' || !this.leader.isServing) return;
-      if (header !== undefined && requiresHigherApiLevel(header))
-        this.status(reply, 412, 'Required Api Level');
-      else this.request(reply, payload);
+    const { account, host } = this.consumer;
+    const take: InboundSink = (_from, msg) => {
+      const reply = msg.reply();
+      const text = msg.payloadText();
+      const isTooNew = msg.headerSize > 0 && requiresHigherApiLevel(msg.header());
+      host.deliverer.afterwards(() => {
+        if (sub.closed || reply === '' || !this.leader.isServing) return;
+        if (isTooNew) this.status(reply, 412, 'Required Api Level');
+        else this.request(reply, text);
+      });
+      return true;
     };
-    this.sub = this.consumer.account.client.subscribe(subject, take, '', scope);
+    const sub = (this.sub = account.client.subscribeSink(subject, take, '', undefined, scope));
   }
 
   /** `deleted`: those who wait are told. */
@@ -164,10 +170,11 @@ export class PullTarget {
 
   // ---- requests ----
 
-  request(reply: string, payload: Buffer): void {
+  /** `text` is the body as latin1. */
+  request(reply: string, text: string): void {
     const nowMs = this.leader.turns.steadyMs;
     this.lastRequestMs = nowMs;
-    const body = this.decode(payload);
+    const body = this.decode(text);
     if ('code' in body) {
       this.status(reply, body.code, body.text);
       return;
@@ -185,13 +192,12 @@ export class PullTarget {
     else replica.whenAcknowledgedAreHere((isCurrent) => this.admitChecked(request, isCurrent));
   }
 
-  private decode(payload: Buffer): PullBody | Status {
+  private decode(text: string): PullBody | Status {
     const { config } = this.consumer;
-    if (payload.length > rememberedBytesMax) return decodePull(payload, config);
-    const text = payload.latin1Slice();
-    if (this.last?.text !== text || this.last.config !== config)
-      this.last = { text, config, body: decodePull(payload, config) };
-    return this.last.body;
+    if (this.last?.text === text && this.last.config === config) return this.last.body;
+    const body = decodePull(Buffer.from(text, 'latin1'), config);
+    if (text.length <= rememberedBytesMax) this.last = { text, config, body };
+    return body;
   }
 
   private admitChecked(request: WaitingRequest, isCurrent: boolean): void {

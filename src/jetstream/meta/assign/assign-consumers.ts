@@ -42,7 +42,7 @@ export function proposeConsumer(
   const stream = assignedStream(cluster, call, request.stream);
   if (stream.unsupported !== undefined) throw apiError('JSStreamOfflineReason', stream.unsupported);
   if (requested.config.direct) makeSourcingDurable(requested.config);
-  checkIdentity(call, nameHash(rfc3339(parseRfc3339(stream.created) ?? 0n)), requested.config);
+  checkIdentity(call, parseRfc3339(stream.created) ?? 0n, requested.config);
   const name = request.name || nameHash(account.ids.next());
   const known = meta.proposed.consumer(account.name, stream.stream, name);
   refuseUnsupported(known);

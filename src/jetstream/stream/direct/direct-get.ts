@@ -294,14 +294,13 @@ export class DirectGet implements StreamPart {
   }
 
   private headerOf(msg: StoredMsg, extra: string): Buffer {
-    const { timeHi: hi, timeLo: lo } = msg;
+    const { timeHi: hi, timeLo: lo, headerStart: start, headerEnd: end } = msg;
     const time = rfc3339Of(secondsOf(hi, lo), nanosWithin(hi, lo));
     const lines =
       `Nats-Stream: ${wireSubject(this.stream.name)}\r\nNats-Subject: ${msg.subject()}\r\n` +
       `Nats-Sequence: ${msg.sequence}\r\nNats-Time-Stamp: ${time}\r\n${extra}\r\n`;
-    const stored = msg.header();
     // The block's last line end makes room for more lines.
-    const before = stored === undefined ? 'NATS/1.0\r\n' : stored.latin1Slice(0, stored.length - 2);
+    const before = end === start ? 'NATS/1.0\r\n' : msg.buffer.latin1Slice(start, end - 2);
     return Buffer.from(before + lines, 'latin1');
   }
 }

@@ -86,10 +86,10 @@ const consumers: Load = async (client) => {
 };
 
 const budgets: [string, Load, number][] = [
-  ['a publish with an id', publishWithIds, 142],
-  ['taking or releasing a lock', locks, 358],
-  ['a job', jobs, 524],
-  ['creating and deleting a consumer', consumers, 1523],
+  ['a publish with an id', publishWithIds, 141],
+  ['taking or releasing a lock', locks, 356],
+  ['a job', jobs, 518],
+  ['creating and deleting a consumer', consumers, 1439],
 ];
 
 const isProduct = (url: string): boolean =>

@@ -4,8 +4,10 @@ export const idsPerPage = 1 << pageBits;
 const firstIds = 16;
 /** A longer id is kept as a string, so that a page stays small enough to be copied when it grows. */
 const inlineBytesMax = 256;
-/** The numbers of one id. `end` is where its bytes end. */
-const fields = { sequence: 0, timeMs: 1, end: 2 } as const;
+/** The places of the numbers of one id. The last says where its bytes end. As fields of an object, they made V8 compile `put` again and again. */
+const sequenceAt = 0;
+const timeAt = 1;
+const endAt = 2;
 const stride = 3;
 
 function grown(numbers: Float64Array): Float64Array {
@@ -52,18 +54,18 @@ export class IdPage {
       for (let i = 0; i < id.length; i++) bytes[end++] = id.charCodeAt(i);
     }
     const { numbers } = this;
-    numbers[at * stride + fields.sequence] = sequence;
-    numbers[at * stride + fields.timeMs] = timeMs;
+    numbers[at * stride + sequenceAt] = sequence;
+    numbers[at * stride + timeAt] = timeMs;
     this.hashes[at] = hash;
-    numbers[at * stride + fields.end] = end;
+    numbers[at * stride + endAt] = end;
   }
 
   sequence(at: number): number {
-    return this.numbers[at * stride + fields.sequence]!;
+    return this.numbers[at * stride + sequenceAt]!;
   }
 
   timeMs(at: number): number {
-    return this.numbers[at * stride + fields.timeMs]!;
+    return this.numbers[at * stride + timeAt]!;
   }
 
   id(at: number): string {
@@ -71,7 +73,7 @@ export class IdPage {
   }
 
   private start(at: number): number {
-    return at === 0 ? 0 : this.numbers[(at - 1) * stride + fields.end]!;
+    return at === 0 ? 0 : this.numbers[(at - 1) * stride + endAt]!;
   }
 
   private growBytes(needed: number): void {
